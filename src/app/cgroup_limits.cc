@@ -57,7 +57,7 @@ void read_groups(CgroupLimits& limits, const std::string& mount, std::string gro
                  void (*read)(CgroupLimits&, const std::string&)) {
   for (;; group.resize(group.rfind('/'))) {
     read(limits, mount + group);
-    if (group.find('/') == std::string::npos) return;
+    if (!group.contains('/')) return;
   }
 }
 

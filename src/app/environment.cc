@@ -15,7 +15,7 @@ constexpr std::string_view variable_prefix = "ARMAZEM_";
 // Kubernetes gives each pod variables for each service of its namespace: for a service armazem-api,
 // ARMAZEM_API_SERVICE_HOST, …_SERVICE_PORT[_NAME], …_PORT=tcp://… and …_PORT_8000_TCP[_ADDR|_PORT|_PROTO].
 bool describes_a_service(std::string_view name, std::string_view value) {
-  if (name.ends_with("_SERVICE_HOST") || name.find("_SERVICE_PORT") != std::string_view::npos) return true;
+  if (name.ends_with("_SERVICE_HOST") || name.contains("_SERVICE_PORT")) return true;
   if (name.ends_with("_PORT") &&
       (value.starts_with("tcp://") || value.starts_with("udp://") || value.starts_with("sctp://"))) {
     return true;

@@ -25,7 +25,7 @@ Result<MeasuredKey> parse_measured_key(std::string_view item) {
   }
   const std::string_view name = database ? item.substr(sign + 1) : item;
   if (name.empty() || !is_utf8(name)) return refuse("is not the name of a key; write for example jobs,db2=celery");
-  if (name.find('*') != name.npos) return refuse("is a pattern; name each key");
+  if (name.contains('*')) return refuse("is a pattern; name each key");
   return MeasuredKey{static_cast<int>(database.value_or(0)), std::string(name)};
 }
 

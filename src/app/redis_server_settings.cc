@@ -182,8 +182,7 @@ Result<void> add_redis_server_settings(std::span<char*> arguments, char** enviro
       settings.password = redis->password;
     }
     for (char* const word : arguments) {
-      if (std::string_view(word).find(redis->password) != std::string_view::npos)
-        std::memset(word, '*', std::strlen(word));
+      if (std::string_view(word).contains(redis->password)) std::memset(word, '*', std::strlen(word));
     }
   }
   const bool authenticates = has_own_password || settings.password || is_given(texts, "keys");

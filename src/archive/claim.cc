@@ -40,7 +40,7 @@ Result<void> Claim::observe() {
   }
   seen_.newest = *newest;
   // The last process of a candidate's directory may still have uploads on their way, but it cannot know this claim.
-  seen_.is_of_rival = by_ == By::empty_newcomer || answer->find(name_) != std::string::npos;
+  seen_.is_of_rival = by_ == By::empty_newcomer || answer->contains(name_);
   seen_.answer = std::move(*answer);
   ownership_.observe(seen_, time_.now());
   return {};

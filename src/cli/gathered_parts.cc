@@ -26,7 +26,7 @@ std::optional<std::string> hash_as_pairs(std::string_view flat) {
 }  // namespace
 
 bool is_unfinished_part(std::string_view line) {
-  if (line.find("\"part_base64\":") == std::string_view::npos) return false;
+  if (!line.contains("\"part_base64\":")) return false;
   const Result<std::vector<JsonMember>> members = split_members(line);
   return members && find_member(*members, "part") && find_member(*members, "last") != "true";
 }

@@ -337,7 +337,7 @@ class Preparation {
     constexpr std::streamsize head_bytes = 64;
     std::string head(head_bytes, '\0');
     if (!files.empty()) std::ifstream(files.front()).read(head.data(), head_bytes);
-    return head.find("-ver") == std::string::npos ? note_.item_sizes : redis_files::item_sizes_of_dump(head);
+    return head.contains("-ver") ? redis_files::item_sizes_of_dump(head) : note_.item_sizes;
   }
 
   [[nodiscard]] fs::path free_name() const {

@@ -100,7 +100,7 @@ std::vector<Words> in_known_commands(Words words, int database, std::uint64_t no
   if (name == "function" && is_among(words[1], {"load", "restore"})) losses.add(redis_files::lost_functions);
   if (is_among(name, {"function", "script", "publish", "spublish", "hpersist", "xcfgset"})) return {};
   if (name == "hpexpireat") return lose(redis_files::lost_field_expiry);
-  if (name.find('.') != std::string::npos || is_among(name, {"vadd", "vrem", "vsetattr"})) {
+  if (name.contains('.') || is_among(name, {"vadd", "vrem", "vsetattr"})) {
     return lose("what a module has written");
   }
   if (name == "msetex") {

@@ -126,7 +126,7 @@ void read_file_options(GivenDirectives& given, FileOptions& files) {
   for (const auto& [directive, name] : {std::pair("dbfilename", &files.dump), std::pair("appendfilename", &files.log),
                                         std::pair("appenddirname", &files.log_folder)}) {
     *name = given.text(directive).value_or(*name);
-    const bool is_name = name->find_first_not_of('.') != std::string::npos && name->find('/') == std::string::npos;
+    const bool is_name = name->find_first_not_of('.') != std::string::npos && !name->contains('/');
     if (!is_name || *name == "armazem") given.refuse(directive, "use a name of its own, without a folder");
   }
   files.is_append_only = given.flag("appendonly").value_or(false);

@@ -37,7 +37,7 @@ Value DumpPart::value() const {
 }
 
 void Losses::add(std::string_view what) {
-  if (named_.find(what) != std::string::npos) return;
+  if (named_.contains(what)) return;
   if (++count_ <= named_losses_max) named_.append(named_.empty() ? "" : "; ").append(what);
 }
 

@@ -123,7 +123,7 @@ bool DumpReader::find_key() {
         skip_string(in_);
         break;
       case DumpRecord::module_data:  // The image of Redis 8 loads modules unasked.
-        if (const std::string name = skip_module_value(in_); skipped_modules_.find(name) == std::string::npos) {
+        if (const std::string name = skip_module_value(in_); !skipped_modules_.contains(name)) {
           skipped_modules_.append(skipped_modules_.empty() ? "" : " ").append(name);
         }
         break;

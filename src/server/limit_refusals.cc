@@ -33,7 +33,7 @@ LimitRefusals& limit_refusals() {
 
 std::string note_refusal(std::string error) {
   std::size_t limit = 0;
-  while (limit + 1 < limit_names.size() && error.find(limit_names[limit]) == std::string::npos) ++limit;
+  while (limit + 1 < limit_names.size() && !error.contains(limit_names[limit])) ++limit;
   LimitRefusals& refusals = limit_refusals();
   refusals.counts[limit].add();
   const MonotonicTime now = MonotonicClock::now();

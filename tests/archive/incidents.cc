@@ -192,8 +192,7 @@ void Simulation::lost_object() {
   recover();
   if (bucket_.objects.contains(number) || bucket_.objects.begin()->first > number) return;
   const auto damage = verify(bucket_, [] { return false; }, std::launch::deferred).value().damage;
-  demand(!damage.empty() && damage.back().find(object_name(number)) != std::string::npos,
-         "the doctor overlooks a hole");
+  demand(!damage.empty() && damage.back().contains(object_name(number)), "the doctor overlooks a hole");
 }
 
 }  // namespace armazem::test

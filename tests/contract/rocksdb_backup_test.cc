@@ -44,7 +44,7 @@ class RocksdbBackup : public RocksdbTest {
 
   static std::filesystem::path file_with(const std::string& directory, const std::string& part) {
     for (const auto& entry : std::filesystem::directory_iterator(directory)) {
-      if (entry.path().filename().string().find(part) != std::string::npos) return entry.path();
+      if (entry.path().filename().string().contains(part)) return entry.path();
     }
     return {};
   }

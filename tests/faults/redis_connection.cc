@@ -32,7 +32,7 @@ RedisAnswer RedisConnection::receive() {
   using Kind = RedisAnswer::Kind;
   const auto deadline = std::chrono::steady_clock::now() + timeout_;
   std::string bytes;
-  while (bytes.find("\r\n") == std::string::npos) {
+  while (!bytes.contains("\r\n")) {
     if (!socket_.receive_some(bytes, deadline)) return {Kind::none_came, ""};
   }
   const std::size_t end = bytes.find("\r\n");

@@ -11,7 +11,7 @@
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const auto text = armazem::io::plain_text({reinterpret_cast<const char*>(data), size});
   if (!text) return 0;
-  ARMAZEM_ASSERT(text->find('\r') == std::string::npos);
+  ARMAZEM_ASSERT(!text->contains('\r'));
   const auto values = armazem::cli::parse_config(*text);
   ARMAZEM_ASSERT(values || !values.error().message.empty());
   ARMAZEM_ASSERT(values.has_value() == armazem::cli::parse_config(*text + "\n").has_value());

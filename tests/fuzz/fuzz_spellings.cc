@@ -26,7 +26,7 @@ void check_spellings(std::string_view text) {
   if (const auto ms = http::parse_time(text)) ARMAZEM_ASSERT(http::parse_time(http::rfc3339(*ms)) == ms);
   (void)http::parse_http_date(text);
   ARMAZEM_ASSERT(http::is_spelling_of(text, text));
-  ARMAZEM_ASSERT(text.find(http::version_in_tag(text)) != text.npos);
+  ARMAZEM_ASSERT(text.contains(http::version_in_tag(text)));
   const http::QueryReadings readings = http::readings_of(text);
   ARMAZEM_ASSERT(readings.other != readings.likely && (readings.other || !readings.even));
 }
@@ -45,7 +45,7 @@ void check_pieces(http::EncodedText text) {
 void check_digest(std::string_view body, std::string_view header) {
   http::RequestHead head;
   head.headers[static_cast<std::size_t>(http::Header::content_digest)] = header;
-  ARMAZEM_ASSERT(test::run_task(http::check_digests(head, body, nullptr)) || header.find('=') != header.npos);
+  ARMAZEM_ASSERT(test::run_task(http::check_digests(head, body, nullptr)) || header.contains('='));
 }
 
 // Whatever is stored, the answer is JSON.

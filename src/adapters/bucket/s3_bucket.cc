@@ -49,7 +49,7 @@ std::string refusal_text(const S3Client::Answer& answer) {
   if (code == "RequestTimeTooSkewed") return text + ". Correct this machine's clock";
   if (code == "ExpiredToken") return text + ". Renew the file of --archive-credentials, or restart with new variables";
   if (code == "InvalidObjectState") return text + ". Bring it back from cold storage";
-  if (code.find("Quota") != code.npos) return text + ". Raise the quota, or lower --archive-keep";
+  if (code.contains("Quota")) return text + ". Raise the quota, or lower --archive-keep";
   if (code == "NoSuchBucket") return text + ". Create the bucket, or correct its name";
   if (answer.status == 501) return text + ". If it lacks If-None-Match, add exclusive=no to the URL";
   if (answer.status == 401 || answer.status == 403) return text + ". Check the credentials and their permissions";
@@ -107,7 +107,7 @@ class S3Bucket final : public Bucket {
       // A list from the beginning crosses all delete markers.
       const auto answer =
           client_.call({.method = "GET", .target = query + bounds, .pace = after == 0 ? Pace::slow : Pace::usual});
-      if (!answer || answer->status != 200 || answer->body.find("</ListBucketResult>") == std::string::npos) {
+      if (!answer || answer->status != 200 || !answer->body.contains("</ListBucketResult>")) {
         return failure("list", "/" + prefix, answer);
       }
       std::vector<Listed> objects = objects_in(answer->body, prefix);
@@ -190,7 +190,7 @@ class S3Bucket final : public Bucket {
 
   // A status of 200 proves nothing. Without an ETag, which some proxies drop, the object is read back.
   Result<void> confirm(const std::string& path, std::string_view bytes, const Result<S3Client::Answer>& answer) {
-    const bool is_accepted = answer && answer->status == 200 && answer->body.find("<Error") == std::string::npos;
+    const bool is_accepted = answer && answer->status == 200 && !answer->body.contains("<Error");
     if (is_accepted && (answer->has_etag || get(path, whole).value_or(std::nullopt) == bytes)) return {};
     return failure("write", path, answer);
   }

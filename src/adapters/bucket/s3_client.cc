@@ -73,8 +73,8 @@ std::string header_of(void* connection, const char* name) {
 bool may_pass(const S3Client::Request& request, const Result<S3Client::Answer>& answer) {
   if (!answer) return true;
   const long status = answer->status;
-  if (status == 200) return !request.body.empty() && answer->body.find("<Error") != std::string::npos;
-  if (status == 400) return answer->body.find("<Code>RequestTimeout<") != std::string::npos;
+  if (status == 200) return !request.body.empty() && answer->body.contains("<Error");
+  if (status == 400) return answer->body.contains("<Code>RequestTimeout<");
   if (status == 409) return request.outlasts_conflicts;
   return status == 408 || status == 429 || (status >= 500 && status != 501);
 }

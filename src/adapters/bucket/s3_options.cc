@@ -19,7 +19,7 @@ tl::unexpected<Error> bad_s3_setting(const std::string& why) { return fail(Error
 
 bool is_word(std::string_view text, std::string_view signs) {
   const auto is_allowed = [signs](char c) {
-    return std::isalnum(static_cast<unsigned char>(c)) != 0 || signs.find(c) != signs.npos;
+    return std::isalnum(static_cast<unsigned char>(c)) != 0 || signs.contains(c);
   };
   return !text.empty() && std::ranges::all_of(text, is_allowed);
 }
@@ -54,7 +54,7 @@ Result<std::string> bucket_url(const std::string& bucket, std::string endpoint, 
                                const std::string& style) {
   if (!style.empty() && style != "host" && style != "path") return bad_s3_setting("style must be host or path");
   // Amazon's certificate does not cover a name with dots.
-  const bool is_in_host = style.empty() ? endpoint.empty() && bucket.find('.') == bucket.npos : style == "host";
+  const bool is_in_host = style.empty() ? endpoint.empty() && !bucket.contains('.') : style == "host";
   if (endpoint.empty()) endpoint = "s3." + region + ".amazonaws.com";
   if (!endpoint.starts_with("http://") && !endpoint.starts_with("https://")) endpoint.insert(0, "https://");
   const std::size_t host_at = endpoint.find("//") + 2;

@@ -140,7 +140,7 @@ class PgExamination {
     };
     std::array<IpVersion, 2> versions;
     for (const std::string& address : addresses_to_probe(host)) {
-      IpVersion& version = versions[address.find(':') == address.npos ? 0 : 1];
+      IpVersion& version = versions[address.contains(':') ? 1 : 0];
       PgServer server{PgProbe(target_, host, address, timeout_, stop_)};
       if (const Result<void> identified = identify(server); !identified) {
         version.failures.push_back(server.probe.name() + ": " + identified.error().message);
@@ -340,7 +340,7 @@ class PgExamination {
     if (done) done = server.probe.rows(sql::rollback.text, 0);
     if (done) {
       findings_.ok("pooler", "in session or transaction mode");
-    } else if (done.error().message.find("statement pooling") != std::string::npos) {
+    } else if (done.error().message.contains("statement pooling")) {
       findings_.problem("pooler", "it is in statement mode, which allows no transactions",
                         "Set its pool_mode to transaction or session");
     } else {

@@ -26,7 +26,7 @@ StandbyNames StandbyNames::parse(std::string_view setting) {
       word += setting[++at];
     } else if (c == '"') {
       quoted = !quoted;
-    } else if (quoted || std::string_view(" \t\r\n,()").find(c) == std::string_view::npos) {
+    } else if (quoted || !std::string_view(" \t\r\n,()").contains(c)) {
       word += folded(c);
     } else {
       end_word();

@@ -55,9 +55,7 @@ void judge_broker_version(const BrokerConnection& connection, Findings& findings
   }
 }
 
-bool says(const Result<void>& done, std::string_view words) {
-  return !done && done.error().message.find(words) != std::string::npos;
-}
+bool says(const Result<void>& done, std::string_view words) { return !done && done.error().message.contains(words); }
 
 // The checks that one connection can make for the whole broker.
 class QueueExamination {

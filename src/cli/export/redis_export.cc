@@ -65,7 +65,7 @@ class RedisExport {
   Result<void> take(std::string_view line) {
     if (is_progress_line(line)) return {};
     if (is_end_line(line)) {
-      has_ended_ = next_part_ == 0 && line.find("\"next\":") == std::string_view::npos;
+      has_ended_ = next_part_ == 0 && !line.contains("\"next\":");
       return {};
     }
     if (is_problem_line(line)) {

@@ -47,7 +47,7 @@ std::uint64_t RedisTarget::examine() {
   const RedisAnswer info = redis_.exchange().front();
   if (info.error && !concerns_one_key(*info.error)) redis_.give_up_for(*info.error);
   if (info.error) redis_.give_up("it refuses INFO, so evicted keys would go unnoticed; allow that command");
-  if (!info.strings.empty() && info.strings.front().find("armazem_version:") != std::string::npos) {
+  if (!info.strings.empty() && info.strings.front().contains("armazem_version:")) {
     redis_.give_up("it is an Armazem, perhaps this one; use 'armazem export' and 'armazem import'");
   }
   if (info_number(info, "cluster_enabled:") == 1) redis_.give_up("it is a node of a Redis Cluster; use a single Redis");

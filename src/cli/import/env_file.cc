@@ -70,7 +70,7 @@ class EnvSource final : public EntrySource {
       entry.value = before_comment(text);
       if (entry.value.starts_with("“")) set_error(entry, "write straight quotes (\") around the value");
     }
-    if (quote != '\'' && entry.value.find("${") != std::string::npos) note(entry.line, "${…} is not expanded");
+    if (quote != '\'' && entry.value.contains("${")) note(entry.line, "${…} is not expanded");
     return std::optional(std::move(entry));
   }
 

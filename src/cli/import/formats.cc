@@ -58,7 +58,7 @@ bool is_record_with_type(const JsonBeginning& first) {
 
 std::string_view json_format(const JsonBeginning& first, std::string_view head) {
   if (is_line_of_export(first)) return "armazem";
-  const bool of_etcd = head.find("revision\"") != std::string_view::npos;
+  const bool of_etcd = head.contains("revision\"");
   if (of_etcd && !first.members.empty() && has_only(first, {"header", "kvs", "more", "count"})) return "etcd";
   if (has_member(first, "key") && has_member(first, "mod_revision")) return "etcd";
   const bool is_list = first.in_array || first.others_follow;
@@ -74,7 +74,7 @@ std::string_view json_format(const JsonBeginning& first, std::string_view head) 
 
 bool begins_like_json(std::string_view text) {
   if (text.starts_with('{')) return true;
-  if (text.starts_with("//") || text.starts_with("/*")) return text.find('{') != std::string_view::npos;
+  if (text.starts_with("//") || text.starts_with("/*")) return text.contains('{');
   if (!text.starts_with('[')) return false;
   const std::string_view rest = io::without_blanks(text.substr(1));
   return rest.empty() || rest.find_first_of("{[]\"/") == 0;
@@ -131,11 +131,11 @@ Result<const ImportFormat*> recognise_format(std::string_view head, std::string_
   if (text.starts_with("PK\x03\x04") || text.starts_with("\xD0\xCF\x11\xE0")) {
     return fail(ErrorCode::invalid_argument, "it is a workbook or a ZIP archive; save the sheet as CSV, or unpack it");
   }
-  if (!like_json && text.find('\0') != std::string_view::npos) {
+  if (!like_json && text.contains('\0')) {
     return fail(ErrorCode::invalid_argument, "it is not text; a snapshot of another store cannot be imported");
   }
   // A key in a table may begin with a bracket or a slash.
-  const bool json_for_certain = like_json && (text.starts_with('[') || text.find("\":") != std::string_view::npos);
+  const bool json_for_certain = like_json && (text.starts_with('[') || text.contains("\":"));
   if (const ImportFormat* const found = find_import_format(json_for_certain ? "" : text_format(head, path)))
     return found;
   if (like_json) return find_import_format(json_format(first, text));

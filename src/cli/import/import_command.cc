@@ -522,7 +522,7 @@ Result<const ImportFormat*> format_of(const ClientOptions& options, const TextIn
     if (!options.format.empty() && options.format != "rdb") {
       return fail(ErrorCode::invalid_argument, "it is an RDB file of Redis; leave out --format");
     }
-    if (options.path.find(".base.rdb") != std::string::npos && !options.allow_incomplete) {
+    if (options.path.contains(".base.rdb") && !options.allow_incomplete) {
       return fail(ErrorCode::invalid_argument, "its name has '.base.rdb', " + std::string(append_only_advice));
     }
     return find_import_format("rdb");

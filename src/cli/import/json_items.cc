@@ -291,7 +291,7 @@ JsonBeginning json_beginning(std::string_view head) {
   const ItemWriter& outer = records.writer();
   beginning.in_array = outer.in_array();
   beginning.is_wrong = !parsed && outer.items.empty();
-  beginning.others_follow = parsed && !beginning.in_array && rest.find('{') != std::string_view::npos;
+  beginning.others_follow = parsed && !beginning.in_array && rest.contains('{');
 
   std::string_view first = outer.items.empty() ? outer.unfinished().text : outer.items.front().text;
   ItemParser members(true, {});

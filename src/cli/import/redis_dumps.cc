@@ -110,7 +110,7 @@ Result<void> refuse_object_of_types(const JsonBeginning& object) {
   for (const std::string& json : object.values) {
     const JsonBeginning member = json_beginning(json);
     const DumpMarks marks = marks_of_object(member);
-    const bool is_cut_off = json.empty() || (json.starts_with('{') && json.find('}') == std::string::npos);
+    const bool is_cut_off = json.empty() || (json.starts_with('{') && !json.contains('}'));
     if (!is_type_of_redis(marks.type) && !is_cut_off) return {};
     is_certain = is_certain || is_certainly_of_dump(marks);
   }
@@ -132,7 +132,7 @@ bool may_be_entry_of_dump(const DumpMarks& marks) {
 
 // The search for the name spares most members a second parse.
 bool may_be_member_of_dump(std::string_view json) {
-  if (!json.starts_with('{') || io::lower_case(json).find("\"type\"") == std::string::npos) return false;
+  if (!json.starts_with('{') || !io::lower_case(json).contains("\"type\"")) return false;
   return is_type_of_redis(marks_of_object(json_beginning(json)).type);
 }
 

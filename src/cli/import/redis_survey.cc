@@ -48,9 +48,9 @@ Task<bool> select_database(RedisConnection& redis, int database, RedisSurvey& su
   const std::string& error = *said.error;
   if (redis.address().database) {
     redis.give_up_for(error);
-  } else if (error.find("cluster mode") != std::string::npos) {
+  } else if (error.contains("cluster mode")) {
     survey.is_cluster = true;
-  } else if (error.find("out of range") == std::string::npos) {
+  } else if (!error.contains("out of range")) {
     survey.warnings.push_back("databases from " + std::to_string(database) + " on are not read: " + error);
   }
   co_return false;

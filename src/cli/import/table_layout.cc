@@ -19,7 +19,7 @@ using HeadLines = std::span<const std::string_view>;
 std::string column_name(std::string_view cell) {
   std::string name = io::lower_case(cell);
   for (std::size_t at = 0; (at = name.find("\xC2\xA0")) != std::string::npos;) name.erase(at, 2);  // no-break space
-  std::erase_if(name, [](char c) { return std::string_view(" \t_-#:*()[]").find(c) != std::string_view::npos; });
+  std::erase_if(name, [](char c) { return std::string_view(" \t_-#:*()[]").contains(c); });
   return name;
 }
 
@@ -93,7 +93,7 @@ std::optional<TableLayout> layout_with_header(HeadLines lines, std::size_t first
   std::string seen_in_data;  // separators
   for (std::size_t i = first; i < std::min(lines.size(), title_lines_max); ++i) {
     for (const char separator : separators) {
-      const bool below_data = seen_in_data.find(separator) != std::string::npos;
+      const bool below_data = seen_in_data.contains(separator);
       std::optional<TableLayout> layout = layout_of_header(lines[i], separator, below_data);
       if (cells_used_in(lines[i], separator) > 1) seen_in_data.push_back(separator);
       if (!layout) continue;

@@ -116,7 +116,7 @@ Utf8Converter& converter_from(std::string_view charset) {
 
 // Saves most requests the parsing of their type.
 bool has_no_other_charset(std::string_view content_type) noexcept {
-  return content_type.find(';') == content_type.npos || content_type.ends_with("charset=utf-8");
+  return !content_type.contains(';') || content_type.ends_with("charset=utf-8");
 }
 
 }  // namespace

@@ -11,7 +11,7 @@ bool encodes_one_of(std::string_view query, std::string_view characters) noexcep
   for (std::size_t at = query.find('%'); at != query.npos && at + 2 < query.size(); at = query.find('%', at + 1)) {
     const int high = hex_value(query[at + 1]);
     const int low = hex_value(query[at + 2]);
-    if (high >= 0 && low >= 0 && characters.find(static_cast<char>(high * 16 + low)) != characters.npos) return true;
+    if (high >= 0 && low >= 0 && characters.contains(static_cast<char>(high * 16 + low))) return true;
   }
   return false;
 }
@@ -32,10 +32,10 @@ std::string with_spaces(std::string_view query) {
 
 QueryReadings readings_of(std::string_view query) {
   std::string literal(query);
-  if (query.find('+') == query.npos || encodes_one_of(query, " ")) return {std::move(literal), std::nullopt};
+  if (!query.contains('+') || encodes_one_of(query, " ")) return {std::move(literal), std::nullopt};
   if (encodes_one_of(query, "+")) return {with_spaces(query), std::nullopt};
   if (encodes_one_of(query, "/:@,;")) return {with_spaces(query), std::move(literal)};
-  return {std::move(literal), with_spaces(query), query.find('/') == query.npos};
+  return {std::move(literal), with_spaces(query), !query.contains('/')};
 }
 
 }  // namespace armazem::http

@@ -24,7 +24,7 @@ class SpellingReader {
 
   // Takes the next character if it is one of these.
   bool skip(std::string_view characters) noexcept {
-    if (rest_.empty() || characters.find(rest_.front()) == characters.npos) return false;
+    if (rest_.empty() || !characters.contains(rest_.front())) return false;
     rest_.remove_prefix(1);
     return true;
   }

@@ -86,8 +86,8 @@ RefusalCounts& refusal_counts() {
 
 std::optional<RefusedCommand> refusal_in(std::string_view answer, Arguments arguments) {
   if (!answer.starts_with('-') || arguments.empty()) return std::nullopt;
-  const auto* const rule = std::ranges::find_if(
-      refusal_rules, [answer](const RefusalRule& one) { return answer.find(one.words) != std::string_view::npos; });
+  const auto* const rule =
+      std::ranges::find_if(refusal_rules, [answer](const RefusalRule& one) { return answer.contains(one.words); });
   if (rule == refusal_rules.end()) return std::nullopt;
   if (const std::optional<MissingCommand> missing = find_missing_command(arguments)) {
     return RefusedCommand{missing->command, missing->subcommand, unknown_reason, missing->remedy};

@@ -184,7 +184,7 @@ std::optional<std::string_view> harmless_value_of(std::string_view name) {
 
 std::vector<std::string_view> DirectiveRule::spellings_of(std::string_view name) const {
   std::vector<std::string_view> spellings = entry_with_name(*this, name);
-  std::erase_if(spellings, [](std::string_view one) { return one.find('*') != std::string_view::npos; });
+  std::erase_if(spellings, [](std::string_view one) { return one.contains('*'); });
   return spellings;
 }
 

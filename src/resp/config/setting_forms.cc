@@ -91,7 +91,7 @@ Result<std::string> parse_setting(const SettingForm& form, std::string_view valu
       return bad_setting("argument must be a memory value");
     case SettingForm::Kind::word: return parse_word_setting(form.words, value);
     case SettingForm::Kind::text:  // A cluster stores each setting as a line.
-      if (value.find('\n') == std::string_view::npos) return std::string(value);
+      if (!value.contains('\n')) return std::string(value);
       return bad_setting("argument must be one line");
     case SettingForm::Kind::words: return parse_words_setting(form.words, value);
     case SettingForm::Kind::oom_scores: return parse_oom_scores(value);

@@ -132,7 +132,7 @@ class CjsonDecoder {
   }
 
   Token read_number() {
-    const bool begins_a_number = std::string_view("+-0123456789").find(rest_.front()) != std::string_view::npos ||
+    const bool begins_a_number = std::string_view("+-0123456789").contains(rest_.front()) ||
                                  is_word(rest_.substr(0, 3), "inf") || is_word(rest_.substr(0, 3), "nan");
     if (!begins_a_number) return found(Token::wrong, "invalid token");
     const char* const begin = &rest_.front();

@@ -52,7 +52,7 @@ std::string_view name_of_other_error(lua_State* lua) {
 // Returns the error that Redis does not have, if this message of a script's end comes from one. Lua and the script may
 // have added words.
 std::optional<std::string> unexpected_error_in(std::string_view message, const ScriptUsage& usage) {
-  const auto has = [message](std::string_view words) { return message.find(words) != std::string_view::npos; };
+  const auto has = [message](std::string_view words) { return message.contains(words); };
   const std::string_view error = usage.unexpected_error;
   if (!error.empty() && has(error.substr(error.find(' ') + 1))) return usage.unexpected_error;
   if (usage.missing_function.empty() || !has("attempt to call") || !has("a nil value")) return std::nullopt;

@@ -227,7 +227,7 @@ int error_reply(lua_State* lua) {
   if (!has_one_text(lua)) return 1;
   std::string text(without_line_ends(lua_text(lua, 1)));
   if (text.starts_with('-')) text.erase(0, 1);
-  push_table_of(lua, "err", text.find(' ') == std::string::npos ? "ERR " + text : text);
+  push_table_of(lua, "err", text.contains(' ') ? text : "ERR " + text);
   return 1;
 }
 
