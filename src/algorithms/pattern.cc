@@ -71,7 +71,7 @@ bool matches_pattern(std::string_view pattern, std::string_view text, std::size_
 
 std::string literal_beginning(std::string_view pattern) {
   std::string literal;
-  for (; !pattern.empty() && std::string_view("*?![").contains(pattern.front()); pattern.remove_prefix(1)) {
+  for (; !pattern.empty() && !std::string_view("*?[").contains(pattern.front()); pattern.remove_prefix(1)) {
     if (pattern.front() == '\\' && pattern.size() > 1) pattern.remove_prefix(1);
     literal.push_back(pattern.front());
   }
