@@ -186,9 +186,17 @@ int own_randomseed(lua_State* lua) {
   return 0;
 }
 
+// A seed must give the same numbers in every release, and the standard library's distributions change between its versions.
+double fraction_of_two_draws(std::minstd_rand& generator) {
+  constexpr double range = std::minstd_rand::max() - std::minstd_rand::min() + 1;
+  const auto low = static_cast<double>(generator() - std::minstd_rand::min());
+  const auto high = static_cast<double>(generator() - std::minstd_rand::min());
+  return std::min((low + high * range) / (range * range), std::nextafter(1.0, 0.0));
+}
+
 // Without a seed, the numbers are the transaction's, so a key that is chosen at random is the same in every pass.
 double draw_fraction(ScriptUsage& usage) {
-  if (usage.seeded_generator) return std::uniform_real_distribution<double>()(*usage.seeded_generator);
+  if (usage.seeded_generator) return fraction_of_two_draws(*usage.seeded_generator);
   constexpr int digits = std::numeric_limits<double>::digits;
   return std::ldexp(static_cast<double>(usage.call->view.random() >> unsigned{64 - digits}), -digits);
 }
