@@ -131,10 +131,14 @@ class Migrate:
         self.sql = sql
         self.log = settings.data / "logs" / "migrate.log"
 
-    def run(self):
+    def write_settings(self, store: str) -> Path:
         config = self.settings.directory("migrate") / "armazem.toml"
-        write_config(config, store=self.sql.url(), queue=rabbitmq.url(self.settings, "armazem-admin"),
+        write_config(config, store=store, queue=rabbitmq.url(self.settings, "armazem-admin"),
                      **operator_settings.share(self.settings.choices.values, operator_settings.OF_MIGRATE))
+        return config
+
+    def run(self):
+        config = self.write_settings(self.sql.url())
         with open(self.log, "ab") as log:
             try:
                 done = subprocess.run([binary(), "migrate", "--config", str(config)], timeout=MIGRATE_SECONDS,

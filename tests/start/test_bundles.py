@@ -1,18 +1,16 @@
 """armazem-cluster bundle: a wrong file is refused with its line, before anything is written."""
 
-import contextlib
 import json
 import subprocess
 import sys
+import tomllib
 
 import pytest
 
-from cluster.armazem import Migrate
-from cluster.machines.brokers import Brokers
 from cluster.machines.bundles import Bundle
+from cluster.machines.link import Link
 from cluster.machines.machine import Machine
 from cluster.machines.settings import MachineSettings
-from cluster.machines.store import Store
 from support.certificate import Certificate
 from support.saved_text import WAYS_TO_SAVE
 from support.server import ROOT, binary, child_environment
@@ -134,15 +132,17 @@ def test_the_first_key_runs_scripts_and_the_password_reaches_every_machine(made,
     assert "script" in (tmp_path / "bundles/keys.jsonl").read_text()
 
 
-def test_a_new_retention_reaches_the_replay_of_dead_letters(bundle, tmp_path, monkeypatch):
+def test_every_start_gives_its_retention_to_the_replay_of_dead_letters(bundle, tmp_path, monkeypatch):
     """With a shorter retention than the workers', a replayed write would overwrite newer values."""
-    migrations = []
-    monkeypatch.setattr(Migrate, "run", lambda self: migrations.append(self.settings.choices.values["retention"]))
-    monkeypatch.setattr(Brokers, "unfit_for_queues", lambda _: None)
-    monkeypatch.setattr(Store, "turn", contextlib.nullcontext)
-    for retention in "2d", "2d", "7d":
+
+    def interrupt(*_):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(Link, "differences", interrupt)
+    for retention in "7d", "30s", "7d":
         assert bundle(SETTINGS + f'retention = "{retention}"').returncode == 0
         settings = MachineSettings(tmp_path / "data", Bundle.read(tmp_path / "bundles/alfa.bundle"))
         settings.install()
-        Machine(settings).migrate.run()
-    assert migrations == ["2d", "7d"]
+        with pytest.raises(KeyboardInterrupt):
+            Machine(settings).connect(1, print)
+        assert tomllib.loads((settings.data / "migrate/armazem.toml").read_text())["retention"] == retention

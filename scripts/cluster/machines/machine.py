@@ -81,7 +81,10 @@ class Machine(Cluster):
         return risks + self.store.left_to_operator()
 
     def connect(self, seconds: float, say: Callable[[str], None]) -> None:
-        """Starts the link, and learns from the others whether this machine founds, joins or returns."""
+        """Every start begins here. It starts the link, and learns from the others whether this machine founds, joins or
+        returns."""
+        if self.settings.host.has_servers:
+            self.migrate.write_settings(self.store_url())  # `armazem deadletters` needs them, also if no migrate runs.
         if self.link.differences():
             self.link.reload()
         self.tiers["link"].start([self.link])

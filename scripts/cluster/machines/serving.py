@@ -24,7 +24,6 @@ from cluster.machines.reloading import POLL_SECONDS, ReloadedHAProxy
 from cluster.machines.settings import MachineSettings
 from cluster.machines.store import SETUP_SECONDS, Store
 from cluster.nginx import Nginx
-from cluster.operator_settings import OF_MIGRATE, share
 from cluster.ports import LOOPBACK
 from cluster.settings import write_private
 from cluster.waiting import TimedOut, until_well
@@ -148,7 +147,7 @@ class MigrateOnce(Migrate):
 
     def run(self) -> None:
         program = os.stat(binary())
-        state = f"{program.st_size} {program.st_mtime_ns} {share(self.settings.choices.values, OF_MIGRATE)}"
+        state = f"{program.st_size} {program.st_mtime_ns} {self.settings.choices.values.get('queue-partitions')}"
         if not self.settings.host.has_servers or (self.done.exists() and self.done.read_text() == state):
             return
         try:
