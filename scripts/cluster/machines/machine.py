@@ -83,8 +83,9 @@ class Machine(Cluster):
     def connect(self, seconds: float, say: Callable[[str], None]) -> None:
         """Every start begins here. It starts the link, and learns from the others whether this machine founds, joins or
         returns."""
-        if self.settings.host.has_servers:
-            self.migrate.write_settings(self.store_url())  # `armazem deadletters` needs them, also if no migrate runs.
+        # `armazem deadletters` needs the settings of the operator's last start, also if no migrate runs.
+        if self.settings.host.has_servers and self.settings.renewal():
+            self.migrate.write_settings(self.store_url())
         if self.link.differences():
             self.link.reload()
         self.tiers["link"].start([self.link])
