@@ -7,8 +7,12 @@ set(precompiled_headers
   <condition_variable> <filesystem> <fstream> <set> <unordered_set> <boost/container/small_vector.hpp> <tl/expected.hpp>)
 
 # Clang's precompiled headers contain the path of their build folder, so ccache could not use them in another one.
-if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  set(CMAKE_DISABLE_PRECOMPILE_HEADERS ON)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" OR CMAKE_DISABLE_PRECOMPILE_HEADERS)
+  function(armazem_precompiled target)
+  endfunction()
+  function(armazem_precompiled_test target)
+  endfunction()
+  return()
 endif()
 
 # GCC takes them only at the level of optimisation that made them. So one layer makes them for each level.
