@@ -75,6 +75,11 @@ std::size_t MemoryBudget::sure_max() const noexcept {
   return max() - (half_bytes_ - sure_half_bytes_) - (reserve_bytes_ - sure_reserve_bytes_);
 }
 
+std::size_t MemoryBudget::passing() const noexcept {
+  const std::size_t all = used(MemoryUse::requests) + used(MemoryUse::answers) + used(MemoryUse::commands);
+  return all - std::min<std::size_t>(all, standing_);
+}
+
 Budget& MemoryBudget::pool_of(MemoryUse use) noexcept {
   if (counted_as(use) == MemoryUse::requests && request_pool_) return *request_pool_;
   return counted_as(use) == MemoryUse::answers && answer_pool_ ? *answer_pool_ : pool_;
@@ -121,7 +126,7 @@ std::size_t MemoryBudget::allowance(std::size_t usual_bytes) const noexcept {
 bool MemoryBudget::holds_pool(MemoryUse use, std::size_t more) noexcept {
   const bool is_within_sure_part = pool_.used() <= sure_half_bytes_ / 4 * 3 && reserve_used_ <= sure_reserve_bytes_;
   if (is_within_sure_part && !has_many_connections()) return true;
-  // A subscription cannot wait for a large command to end, so it leaves little beside the unused reserve. While
+  // A subscription seldom needs much, so it leaves little beside the unused reserve, and seldom has to wait. While
   // others wait for the reserve, it is unused only because the store has its memory.
   if (use == MemoryUse::standing) {
     const std::size_t unused_reserve = sure_reserve_bytes_ - std::min<std::size_t>(reserve_used_, sure_reserve_bytes_);
@@ -302,6 +307,7 @@ void MemoryShare::shrink_to(std::size_t bytes) noexcept {
 void MemoryShare::count(std::size_t bytes) noexcept {
   if (bytes == held_) return;
   if (bytes > held_) budget_.note_growth(bytes - held_);
+  if (use_ == MemoryUse::standing) budget_.standing_ += bytes - held_;
   budget_.used_[static_cast<std::size_t>(counted_as(use_))] += bytes - std::exchange(held_, bytes);
 }
 

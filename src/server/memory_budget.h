@@ -77,6 +77,10 @@ class MemoryBudget {
   // Returns what a connection may hold without a share. That is `usual_bytes`, unless there are very many connections.
   [[nodiscard]] std::size_t allowance(std::size_t usual_bytes) const noexcept;
   [[nodiscard]] std::size_t used(MemoryUse use) const noexcept { return used_[static_cast<std::size_t>(use)]; }
+  // Returns what all shares hold that will end by themselves, which is all but the standing ones.
+  [[nodiscard]] std::size_t passing() const noexcept;
+  // Returns whether the store held memory that it will free, at the last measurement.
+  [[nodiscard]] bool store_has_backlog() const noexcept { return backlog_ > 0; }
   // Returns whether any share has lacked memory in the last few seconds. Slow transfers then get no further time.
   [[nodiscard]] bool is_short(MonotonicTime now) const noexcept { return now < short_until_.load(); }
 
@@ -114,6 +118,7 @@ class MemoryBudget {
   const std::function<std::size_t()> store_backlog_;
   const std::function<std::size_t()> count_connections_;
   std::array<std::atomic<std::size_t>, 3> used_{};
+  std::atomic<std::size_t> standing_{0};
   std::atomic<std::size_t> waiting_{0};
   std::atomic<std::size_t> grown_bytes_{0};
   std::atomic<MonotonicTime> short_until_{MonotonicTime::min()};

@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import select
 import socket
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -13,7 +14,7 @@ from support.contained_server import contained_server
 from support.http_raw import request_bytes
 from support.metrics import fetch_metrics
 from support.resp import RespConnection, encode
-from support.resp_checks import Connect, MiB, held_bytes
+from support.resp_checks import Connect, MiB, held_bytes, is_error
 from support.server import Server
 from support.wait import until
 
@@ -131,3 +132,28 @@ def test_a_wait_ends_when_its_client_has_gone(connect_redis: Connect) -> None:
         until(lambda: holder("PING") == "QUEUED" and waiting(server) == 0, 20, "the waits to end")
         assert holder("DISCARD") == "OK"
         assert_all_returns(server)
+
+
+def test_a_subscription_waits_for_memory_that_uploads_have(connect_redis: Connect) -> None:
+    channels = range(10_000)
+    with contained_server(1024) as server:
+        with uploads_under_way(server, 16, 10_000_000):
+            for _ in range(20):
+                subscriber = connect_redis(server)
+                subscriber.send(encode("SUBSCRIBE", *channels))
+                if not select.select([subscriber.socket], [], [], 2)[0]:
+                    break
+                assert subscriber.read() == [b"subscribe", b"0", 1]
+            else:
+                pytest.fail("the memory never ran short")
+        assert [subscriber.read()[2] for _ in channels][-1] == len(channels)
+
+
+def test_a_subscription_does_not_wait_for_memory_that_other_subscriptions_have(connect_redis: Connect) -> None:
+    with contained_server(128) as server:
+        for _ in range(200):
+            subscriber = connect_redis(server)
+            subscriber.socket.settimeout(20)  # A wait would take 60 s.
+            if is_error(subscriber("SUBSCRIBE", *range(1_000)), "OOM"):
+                return
+        pytest.fail("the memory never ran short")

@@ -50,8 +50,8 @@ std::size_t Subscriber::bytes_with(SubscriptionKind kind, Arguments more) const 
   return bytes;
 }
 
-std::optional<std::string> Subscriber::subscribe(SubscriptionKind kind, Arguments names, std::string_view word) {
-  if (!for_names_.grow_to(bytes_with(kind, names))) return memory_error(for_names_);
+bool Subscriber::subscribe(SubscriptionKind kind, Arguments names, std::string_view word) {
+  if (!for_names_.grow_to(bytes_with(kind, names))) return false;
   Names& own = names_[static_cast<std::size_t>(kind)];
   out_ = &held_;
   Reply reply(held_, session_.dialect);
@@ -66,7 +66,15 @@ std::optional<std::string> Subscriber::subscribe(SubscriptionKind kind, Argument
     reply.integer(count_for(kind));
   }
   for_names_.shrink_to(name_bytes_);
-  return std::nullopt;
+  return true;
+}
+
+// The holder of the reserve waits only for the store (server/memory_budget.h).
+bool Subscriber::may_fit_later(SubscriptionKind kind, Arguments names) const {
+  const MemoryBudget& budget = session_.services.memory;
+  const Shares& own = session_.shares;
+  const bool others_hold = !own.memory.has_reserve() && budget.passing() > own.input.held() + small_share_bytes_max;
+  return for_names_.may_wait_for(bytes_with(kind, names)) && (others_hold || budget.store_has_backlog());
 }
 
 void Subscriber::release() {

@@ -34,9 +34,12 @@ class Subscriber : public std::enable_shared_from_this<Subscriber> {
 
   // ---- for the commands
 
-  // Subscribes to all names and confirms each. If the client's share is too small, it returns the error instead.
+  // Subscribes to all names and confirms each. Returns false, and changes nothing, if it lacks the memory.
   // The confirmations and all later messages are held back until `release`.
-  [[nodiscard]] std::optional<std::string> subscribe(SubscriptionKind kind, Arguments names, std::string_view word);
+  [[nodiscard]] bool subscribe(SubscriptionKind kind, Arguments names, std::string_view word);
+  // These two describe the last failure of `subscribe`.
+  [[nodiscard]] std::string refusal() const { return memory_error(for_names_); }
+  [[nodiscard]] bool may_fit_later(SubscriptionKind kind, Arguments names) const;
   void release();
   void unsubscribe(SubscriptionKind kind, std::string_view name);
 

@@ -74,6 +74,26 @@ void leave_if_empty(Session& session) {
   if (session.subscriber && session.subscriber->empty()) session.subscriber.reset();
 }
 
+// Returns the error, if there is one. It waits for the store and for memory.
+Task<std::optional<std::string>> add_subscriptions(Session& session, SubscriptionKind kind, Arguments names,
+                                                   std::string_view word) {
+  for (StoreWait for_memory(session);;) {
+    const Result<void> listening =
+        co_await call_store(session, [&](Deadline until) { return session.services.feed.ready(until); });
+    co_await session.services.broker->catch_up(session.shares.loop_index());
+    if (!listening) co_return store_error(session, listening.error());
+    const MonotonicTime begun = MonotonicClock::now();
+    const bool is_subscribed = session.subscriber->subscribe(kind, names, word);
+    const bool may_wait = !is_subscribed && session.subscriber->may_fit_later(kind, names);
+    session.shares.turn().spend(MonotonicClock::now() - begun);
+    if (is_subscribed) co_return std::nullopt;
+    if (!may_wait) break;
+    const bool tries_again = co_await for_memory.pause_after(ErrorCode::overloaded);
+    if (!tries_again) break;
+  }
+  co_return session.subscriber->refusal();
+}
+
 // A client that has its confirmation gets every later message, and PUBSUB NUMSUB of any process counts it.
 template <SubscriptionKind kind>
 Task<void> subscribe(Session& session, Arguments arguments, Reply& reply) {
@@ -81,19 +101,12 @@ Task<void> subscribe(Session& session, Arguments arguments, Reply& reply) {
   if (!check_subscriptions(session, kind, arguments.subspan(1), word, reply)) co_return;
   Broker& broker = *session.services.broker;
   if (!session.subscriber) session.subscriber = std::make_shared<Subscriber>(session);
-  const Deadline deadline = session.deadline();
-  const Result<void> listening =
-      co_await call_store(session, [&](Deadline until) { return session.services.feed.ready(until); });
-  co_await broker.catch_up(session.shares.loop_index());
-  const MonotonicTime begun = MonotonicClock::now();
-  const std::optional<std::string> error = listening ? session.subscriber->subscribe(kind, arguments.subspan(1), word)
-                                                     : store_error(session, listening.error());
-  session.shares.turn().spend(MonotonicClock::now() - begun);
+  const std::optional<std::string> error = co_await add_subscriptions(session, kind, arguments.subspan(1), word);
   if (error) {
     leave_if_empty(session);
     co_return reply.error(*error);
   }
-  co_await broker.counts().share(deadline);
+  co_await broker.counts().share(session.deadline());
   session.subscriber->release();
 }
 
