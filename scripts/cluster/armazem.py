@@ -131,18 +131,23 @@ class Migrate:
         self.sql = sql
         self.log = settings.data / "logs" / "migrate.log"
 
-    def write_settings(self, store: str) -> Path:
+    def store_url(self) -> str:
+        """The address in its file."""
+        return self.sql.url()
+
+    def write_settings(self) -> Path:
         config = self.settings.directory("migrate") / "armazem.toml"
-        write_config(config, store=store, queue=rabbitmq.url(self.settings, "armazem-admin"),
+        write_config(config, store=self.store_url(), queue=rabbitmq.url(self.settings, "armazem-admin"),
                      **operator_settings.share(self.settings.choices.values, operator_settings.OF_MIGRATE))
         return config
 
     def run(self):
-        config = self.write_settings(self.sql.url())
+        config = self.write_settings()
+        environment = {**base_environment(), "ARMAZEM_STORE": self.sql.url()}
         with open(self.log, "ab") as log:
             try:
                 done = subprocess.run([binary(), "migrate", "--config", str(config)], timeout=MIGRATE_SECONDS,
-                                      stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT, env=base_environment())
+                                      stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT, env=environment)
             except subprocess.TimeoutExpired:
                 raise RuntimeError(f"armazem migrate did not end within {MIGRATE_SECONDS} s: see {self.log}") from None
         if done.returncode:

@@ -127,7 +127,7 @@ class Component:
     def clear(self):
         """Stops remains of a crash: workers whose master is gone, which still hold its port."""
         if not self.running():
-            self.daemon.stop(seconds=0)
+            self.daemon.kill()
 
     def drops_root(self):
         return self.user is not None and os.geteuid() == 0

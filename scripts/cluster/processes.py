@@ -92,7 +92,10 @@ class Identity:
             return None
 
     def write(self, path):
-        path.write_text(f"{self.pid} {self.started}\n")
+        """It overwrites the file of an earlier process in place, which needs no room on the disk."""
+        with open(os.open(path, os.O_WRONLY | os.O_CREAT, 0o666), "w") as file:
+            file.write(f"{self.pid} {self.started}\n")
+            file.truncate()
 
     def runs(self):
         stat = stat_of(self.pid)

@@ -9,10 +9,14 @@ Everything of a cluster lies under one directory:
     logs/NAME.log       what the program says; NAME.log.1 has the part before
     NAME/               configuration and data of one component
 """
+from __future__ import annotations
+
+import contextlib
 import json
 import os
 import secrets
 import shlex
+import stat
 import threading
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
@@ -174,14 +178,25 @@ def text_of(choices):
     return json.dumps({name: value for name, value in asdict(choices).items() if value}, indent=2) + "\n"
 
 
+def _is_private_file_with(path: Path, content: bytes, owner: tuple[int, int] | None) -> bool:
+    with contextlib.suppress(OSError), open(os.open(path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK), "rb") as file:
+        found = os.fstat(file.fileno())
+        is_private = found.st_mode == stat.S_IFREG | 0o600 and owner in (None, (found.st_uid, found.st_gid))
+        return is_private and file.read(len(content) + 1) == content
+    return False
+
+
 def write_private(path, text, owner=None):
     """Writes the file completely or not at all. Other users can never read it, not even before a chmod. The
     directory may belong to another user, who must not redirect the write to another file. `owner` is
-    (user, group), for a file that a running process reads at once."""
+    (user, group), for a file that a running process reads at once. An unchanged file needs no room on the disk."""
+    content = text if isinstance(text, bytes) else text.encode("utf-8", "surrogateescape")
+    if _is_private_file_with(path, content, owner):
+        return
     temporary = path.with_name(path.name + ".new")
     temporary.unlink(missing_ok=True)
     with open(temporary, "wb", opener=lambda name, flags: os.open(name, flags | os.O_EXCL | os.O_NOFOLLOW, 0o600)) as file:
-        file.write(text if isinstance(text, bytes) else text.encode("utf-8", "surrogateescape"))
+        file.write(content)
         if owner:
             os.fchown(file.fileno(), *owner)
     temporary.replace(path)

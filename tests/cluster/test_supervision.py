@@ -1,4 +1,5 @@
 """Processes: only what was started is ever signalled, a paused one can be stopped, a stubborn one is killed."""
+import contextlib
 import os
 import signal
 import subprocess
@@ -168,3 +169,37 @@ def test_ctrl_c_during_a_stop_leaves_no_process_that_is_ending(start):
     finally:
         signal.signal(signal.SIGINT, usual)
     assert not daemon.running()
+
+
+class OnAFullDisk(Component):
+    """Another writer takes each block that its start frees."""
+
+    def listens(self):
+        return {}
+
+    def files(self):
+        return {self.home / "settings": "the same at each start"}
+
+    def prepare(self):
+        if (self.home / "settings").exists():
+            with contextlib.suppress(OSError), open(self.home / "filler", "ab", buffering=0) as filler:
+                while True:
+                    filler.write(bytes(4096))
+        super().prepare()
+
+    def command(self):
+        return [sys.executable, "-c", "import signal; signal.pause()"]
+
+
+def test_a_dead_process_starts_again_on_a_full_disk(scratch):
+    if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=1m", "tmpfs", scratch], check=False).returncode:
+        pytest.skip("mounting a small disk needs root")
+    try:
+        part = OnAFullDisk(make_weak(scratch, 1).settings, "full")
+        part.launch()
+        part.daemon.kill()
+        part.launch()
+        assert part.running()
+        part.stop()
+    finally:
+        subprocess.run(["umount", "--lazy", scratch], check=True)

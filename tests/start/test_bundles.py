@@ -144,12 +144,10 @@ def test_every_start_gives_its_retention_to_the_replay_of_dead_letters(bundle, t
         assert bundle(SETTINGS + f'retention = "{retention}"').returncode == 0
         settings = MachineSettings(tmp_path / "data", Bundle.read(tmp_path / "bundles/alfa.bundle"))
         settings.install()
-        settings.ask_for_renewal("settings")
         with pytest.raises(KeyboardInterrupt):
             Machine(settings).connect(1, print)
         assert tomllib.loads(file.read_text())["retention"] == retention
 
-    settings.note_renewal()
     written = file.stat().st_ino
     with pytest.raises(KeyboardInterrupt):
         Machine(settings).connect(1, print)

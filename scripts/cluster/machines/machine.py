@@ -83,9 +83,8 @@ class Machine(Cluster):
     def connect(self, seconds: float, say: Callable[[str], None]) -> None:
         """Every start begins here. It starts the link, and learns from the others whether this machine founds, joins or
         returns."""
-        # `armazem deadletters` needs the settings of the operator's last start, also if no migrate runs.
-        if self.settings.host.has_servers and self.settings.renewal():
-            self.migrate.write_settings(self.store_url())
+        if self.settings.host.has_servers:
+            self.migrate.write_settings()  # `armazem deadletters` needs them, also if no migrate runs.
         if self.link.differences():
             self.link.reload()
         self.tiers["link"].start([self.link])

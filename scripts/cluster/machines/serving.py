@@ -145,6 +145,10 @@ class MigrateOnce(Migrate):
         self.brokers = brokers
         self.done = settings.data / "migrated"
 
+    def store_url(self) -> str:
+        """HAProxy's address stays the same through a failover, and so the file does."""
+        return self.sql.url(self.settings.ports.of("haproxy-sql"))
+
     def run(self) -> None:
         program = os.stat(binary())
         state = f"{program.st_size} {program.st_mtime_ns} {self.settings.choices.values.get('queue-partitions')}"
