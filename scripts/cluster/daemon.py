@@ -52,7 +52,12 @@ class Daemon:
         with _children_lock:
             _children[child.pid] = child
         # The child stays in /proc until it is reaped, so its start time can always be read.
-        processes.Identity.of(child.pid).write(self.pid_file)
+        try:
+            processes.Identity.of(child.pid).write(self.pid_file)
+        except OSError:  # Nobody could find or stop it later.
+            os.killpg(child.pid, signal.SIGKILL)
+            child.wait()
+            raise
         return child.pid
 
     def open_log(self):

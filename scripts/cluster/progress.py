@@ -1,4 +1,5 @@
 """The progress of a start: on a terminal one line per tier, otherwise one line per ready component."""
+import contextlib
 import sys
 import threading
 import time
@@ -52,7 +53,8 @@ class Progress:
             if not self.live and state in ("ready", "failed", "running"):
                 took = f" after {now - self.begun[name]:.1f} s" if state == "ready" and name in self.begun else ""
                 word = {"running": "runs already", "ready": "ready"}.get(state, state)
-                print(f"  {name}: {word}{took}", file=self.stream, flush=True)
+                with contextlib.suppress(OSError):  # The output may be a log on a full disk.
+                    print(f"  {name}: {word}{took}", file=self.stream, flush=True)
 
     def _tick(self):
         while not self.done.wait(REDRAW_SECONDS):

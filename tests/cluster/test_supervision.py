@@ -1,5 +1,6 @@
 """Processes: only what was started is ever signalled, a paused one can be stopped, a stubborn one is killed."""
 import contextlib
+import io
 import os
 import signal
 import subprocess
@@ -9,7 +10,8 @@ import pytest
 
 from cluster.component import Component, ComponentFailed
 from cluster.daemon import Daemon
-from cluster.processes import Identity, family_of, stat_of
+from cluster.processes import Identity, all_stats, command_of, family_of, stat_of
+from cluster.progress import Progress
 from cluster.settings import Settings
 from support.wait import until
 
@@ -188,10 +190,10 @@ class OnAFullDisk(Component):
         super().prepare()
 
     def command(self):
-        return [sys.executable, "-c", "import signal; signal.pause()"]
+        return [sys.executable, "-c", "import signal; signal.pause()", str(self.home)]
 
 
-def test_a_dead_process_starts_again_on_a_full_disk(scratch):
+def test_on_a_full_disk_a_dead_process_starts_again_and_none_runs_without_its_pid_file(scratch):
     if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=1m", "tmpfs", scratch], check=False).returncode:
         pytest.skip("mounting a small disk needs root")
     try:
@@ -200,6 +202,17 @@ def test_a_dead_process_starts_again_on_a_full_disk(scratch):
         part.daemon.kill()
         part.launch()
         assert part.running()
-        part.stop()
+
+        part.stop()  # That frees the block of the pid file.
+        with pytest.raises(OSError, match="No space left"):
+            part.launch()
+        assert not [stat for stat in all_stats() if str(part.home) in command_of(stat.pid)]
     finally:
         subprocess.run(["umount", "--lazy", scratch], check=True)
+
+
+def test_a_full_log_does_not_end_a_start():
+    with io.TextIOWrapper(io.FileIO("/dev/full", "w"), write_through=True) as log:
+        progress = Progress({"api": ["api-1"]}, log)
+        progress("api-1", "ready")
+    assert progress.states == {"api-1": "ready"}
