@@ -53,7 +53,9 @@ def test_a_volume_that_the_load_fills_takes_writes(
         for key in "ab":
             with volume.ours(*flags) as redis:
                 until(lambda: isinstance(redis("RPUSH", "jobs", os.urandom(500_000)), Error), 60, "a full volume", 0)
-                assert redis("DEL", key) == 1 and shutil.disk_usage(disk.seen).free > free / 3 * 2**20
+                assert redis("DEL", key) == 1
+                # A flush or a compaction borrows from the reserve while it runs.
+                until(lambda: shutil.disk_usage(disk.seen).free > free / 3 * 2**20, 60, "a free reserve")
 
 
 def test_a_load_that_leaves_no_room_for_writes_stops(volume: Volume) -> None:
