@@ -7,7 +7,7 @@ import signal
 import sys
 
 from arguments import Parser, add_spelling, host_names, not_empty, one_server_as, or_none, path
-from cluster import backup, checksums, cockroach, copies, dumps, operator_settings, server_path, upgrade
+from cluster import backup, checksums, cockroach, copies, dumps, operator_settings, output, server_path, upgrade
 from cluster.archive import options as archive_options
 from cluster.archive import restoring, times
 from cluster.archive import state as archive_state
@@ -381,4 +381,4 @@ def main(arguments):
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+    output.run(lambda: main(sys.argv[1:]))

@@ -1,5 +1,4 @@
 """The progress of a start: on a terminal one line per tier, otherwise one line per ready component."""
-import contextlib
 import sys
 import threading
 import time
@@ -12,10 +11,10 @@ REDRAW_SECONDS = 0.2
 class Progress:
     """A context manager; call it with (component, state, detail)."""
 
-    def __init__(self, rows, stream=sys.stdout):
+    def __init__(self, rows, stream=None):
         """rows: {tier: [component, …]}."""
         self.rows = rows
-        self.stream = stream
+        self.stream = stream = stream or sys.stdout
         self.live = stream.isatty()
         utf8 = (stream.encoding or "").lower().startswith("utf")
         marks = "✔✔✘…◐·" if utf8 else "++!~o."
@@ -53,8 +52,7 @@ class Progress:
             if not self.live and state in ("ready", "failed", "running"):
                 took = f" after {now - self.begun[name]:.1f} s" if state == "ready" and name in self.begun else ""
                 word = {"running": "runs already", "ready": "ready"}.get(state, state)
-                with contextlib.suppress(OSError):  # The output may be a log on a full disk.
-                    print(f"  {name}: {word}{took}", file=self.stream, flush=True)
+                print(f"  {name}: {word}{took}", file=self.stream, flush=True)
 
     def _tick(self):
         while not self.done.wait(REDRAW_SECONDS):

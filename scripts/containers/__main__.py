@@ -13,7 +13,7 @@ import time
 from pathlib import Path
 
 from arguments import Parser, add_spelling, host_names, one_server_as, or_none, path
-from cluster import copies, dumps, operator_settings, upgrade
+from cluster import copies, dumps, operator_settings, output, upgrade
 from cluster.archive import options as archive_options
 from cluster.archive import restoring, times
 from cluster.archive import state as archive_state
@@ -491,4 +491,4 @@ def main(arguments):
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+    output.run(lambda: main(sys.argv[1:]))

@@ -1,5 +1,4 @@
 """Calls Docker and Compose, version 2 ('docker compose') or 1.29 ('docker-compose')."""
-import contextlib
 import json
 import os
 import re
@@ -50,8 +49,7 @@ def run_to_its_end(command: list[str], timeout: float, **options: Any) -> subpro
         try:
             said = process.communicate(timeout=timeout)
         except KeyboardInterrupt:
-            with contextlib.suppress(BrokenPipeError):  # Ctrl-C has also ended the reader of a pipe.
-                print("\nWaiting for the containers to stop. Press Ctrl-C again to leave at once.", flush=True)
+            print("\nWaiting for the containers to stop. Press Ctrl-C again to leave at once.", flush=True)
             process.communicate(timeout=timeout)
             raise
         finally:

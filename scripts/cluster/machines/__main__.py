@@ -13,7 +13,7 @@ from dataclasses import asdict
 from pathlib import Path
 
 from arguments import Parser, path
-from cluster import checksums, operator_settings, rabbitmq, resp, status, upgrade
+from cluster import checksums, operator_settings, output, rabbitmq, resp, status, upgrade
 from cluster.__main__ import fail, progress_rows, tell, tell_stopped
 from cluster.archive import state as archive_state
 from cluster.archive import times
@@ -263,4 +263,4 @@ def main(arguments: list[str]) -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+    output.run(lambda: main(sys.argv[1:]))

@@ -199,8 +199,7 @@ def look_after(thoroughly: bool) -> bool:
 
 
 def say(text: str) -> None:
-    with contextlib.suppress(OSError):  # The log may be on a full disk.
-        print(f"{time.strftime('%Y-%m-%d %H:%M:%S')} {text}", flush=True)
+    print(f"{time.strftime('%Y-%m-%d %H:%M:%S')} {text}", flush=True)
 
 
 def watch(listener: socket.socket) -> None:
