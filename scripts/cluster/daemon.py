@@ -12,6 +12,8 @@ from cluster.waiting import TimedOut, until
 # Children of this process. We must reap them; otherwise a killed daemon stays a zombie and holds its lock files.
 _children = {}
 _children_lock = threading.Lock()
+# It runs its arguments when it has read a line, and ends if its input is closed before that.
+_GATE = ["/bin/sh", "-c", 'read -r _ && exec "$@" </dev/null', "sh"]
 
 
 class Daemon:
@@ -43,21 +45,18 @@ class Daemon:
 
     def start(self, command, environment, directory):
         """The command must stay in the foreground and use exec, so that its pid is the daemon's. Its own session
-        protects it from Ctrl-C and a closed terminal."""
+        protects it from Ctrl-C and a closed terminal. It runs only after its pid is recorded, or nobody could stop it."""
         with self.open_log() as log:
             child = subprocess.Popen(
-                command, env=environment, cwd=directory, start_new_session=True,
-                stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT,
+                [*_GATE, *command], env=environment, cwd=directory, start_new_session=True,
+                stdin=subprocess.PIPE, stdout=log, stderr=subprocess.STDOUT,
             )
-        with _children_lock:
-            _children[child.pid] = child
-        # The child stays in /proc until it is reaped, so its start time can always be read.
-        try:
+        with child.stdin as gate:
+            with _children_lock:
+                _children[child.pid] = child
+            # The child stays in /proc until it is reaped, so its start time can always be read.
             processes.Identity.of(child.pid).write(self.pid_file)
-        except OSError:  # Nobody could find or stop it later.
-            os.killpg(child.pid, signal.SIGKILL)
-            child.wait()
-            raise
+            gate.write(b"\n")
         return child.pid
 
     def open_log(self):

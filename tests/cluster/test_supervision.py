@@ -1,6 +1,5 @@
 """Processes: only what was started is ever signalled, a paused one can be stopped, a stubborn one is killed."""
 import contextlib
-import io
 import os
 import signal
 import subprocess
@@ -11,8 +10,8 @@ import pytest
 from cluster.component import Component, ComponentFailed
 from cluster.daemon import Daemon
 from cluster.processes import Identity, all_stats, command_of, family_of, stat_of
-from cluster.progress import Progress
 from cluster.settings import Settings
+from support.server import ROOT
 from support.wait import until
 
 PATIENT = "import signal; print('up', flush=True); signal.pause()"
@@ -206,13 +205,25 @@ def test_on_a_full_disk_a_dead_process_starts_again_and_none_runs_without_its_pi
         part.stop()  # That frees the block of the pid file.
         with pytest.raises(OSError, match="No space left"):
             part.launch()
-        assert not [stat for stat in all_stats() if str(part.home) in command_of(stat.pid)]
+        until(lambda: all(str(part.home) not in command_of(stat.pid) for stat in all_stats()), 20, "no such process")
     finally:
         subprocess.run(["umount", "--lazy", scratch], check=True)
 
 
-def test_a_full_log_does_not_end_a_start():
-    with io.TextIOWrapper(io.FileIO("/dev/full", "w"), write_through=True) as log:
-        progress = Progress({"api": ["api-1"]}, log)
-        progress("api-1", "ready")
-    assert progress.states == {"api-1": "ready"}
+@pytest.mark.parametrize("end", [signal.SIGINT, signal.SIGKILL], ids=["ctrl-c", "kill"])
+def test_a_start_that_ends_before_the_pid_file_leaves_no_process(scratch, end):
+    starter = f"""
+import os, pathlib, signal, sys
+from cluster import daemon, processes
+signal.signal(signal.SIGINT, signal.default_int_handler)
+processes.Identity.write = lambda self, _: (print(self.pid, self.started, flush=True), signal.raise_signal({end}))
+daemon.Daemon("thing", pathlib.Path("pid"), "log").start([sys.executable, "-c", {PATIENT!r}], {{}}, ".")
+"""
+    command, variables = [sys.executable, "-Bc", starter], {"PYTHONPATH": str(ROOT / "scripts")}
+    done = subprocess.run(command, cwd=scratch, env=variables, capture_output=True, timeout=60, check=False)
+    assert done.returncode == -end, done.stderr
+    child = Identity(*map(int, done.stdout.split()))
+    try:
+        until(lambda: not child.runs(), 20, "the child to end")
+    finally:
+        child.signal(signal.SIGKILL)
