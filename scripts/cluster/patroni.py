@@ -199,13 +199,13 @@ class PatroniNode(Postgres):
         self.write_archive_settings()
         if not self.needs_new_guard():
             return
-        self.guard.stop(signal.SIGKILL)
+        self.guard.kill()
         environment = {**base_environment(), "PYTHONPATH": str(Path(__file__).parents[1]), "PYTHONDONTWRITEBYTECODE": "1"}
         self.guard.start(self.guard_command(), environment, "/")
 
     def clear(self):
         if not self.running():
-            self.guard.stop(signal.SIGKILL)  # it must never see the lease of the next Patroni
+            self.guard.kill()  # it must never see the lease of the next Patroni
         super().clear()
 
     def stop(self, say=print):

@@ -115,13 +115,23 @@ def test_workers_outlive_each_machine(operator, spared, tmp_path, fault):
     assert victim not in holders(operator)
 
 
-def test_a_killed_keepalived_leaves_no_second_holder(operator):
+@contextlib.contextmanager
+def full_disk(host, folder):
+    host.succeeds(f"cd {folder} && mount -ct tmpfs -o size=64k tmpfs {folder} && cp -a . {folder}")
+    assert "No space left" in host.fails(f"cp /dev/zero {folder}/filler")
+    yield
+    host.succeeds(f"umount --lazy {folder}")
+
+
+def test_a_killed_keepalived_returns_on_a_full_disk_and_leaves_no_second_holder(operator):
+    def has_one_holder():
+        return "cannot" not in (now := operator.wait_until_healthy()) and now.count("ok, holds") == 1
+
     (holder,) = holders(operator)
     before = (holder.data / "pids/address.pid").read_text()
-    holder.succeeds(f"kill -9 -- -{before.split()[0]}")
-    until(
-        lambda: "cannot" not in (now := operator.wait_until_healthy()) and now.count("ok, holds") == 1, 60, "one holder"
-    )
+    with full_disk(holder, "/var/lib/armazem-machine/address"):
+        holder.succeeds(f"kill -9 -- -{before.split()[0]}")
+        until(has_one_holder, 60, "one holder")
     assert (holder.data / "pids/address.pid").read_text() != before and len(holders(operator)) == 1
 
 

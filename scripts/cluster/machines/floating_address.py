@@ -16,6 +16,8 @@ from cluster.redundancy import Risk
 
 HOLDS = "ok, holds"
 FOR_CLOUDS = "If this network lets no address move, use bundles/haproxy.cfg."
+# It changes while the data's disk may be full.
+OBSTACLE = Path("/run/armazem-address.obstacle")
 
 
 class FloatingAddress(Component):
@@ -27,7 +29,7 @@ class FloatingAddress(Component):
         self.address = settings.floating_address
         self.peers = [host for host in settings.others if host.has_servers]
         self.config = self.home / "keepalived.conf"
-        self.address_file = self.home / "address"  # It has the address of the last start, until that is released.
+        self.address_file = self.home / "address"  # It has the address of the last start, until a stop.
         self.obstacle_file = self.home / "obstacle"  # It is empty while the machine takes part in the election.
 
     def listens(self) -> dict[int, str]:
@@ -63,6 +65,10 @@ class FloatingAddress(Component):
         return {self.config: text, self.address_file: self.address}
 
     def prepare(self) -> None:
+        # The service may still run the code of an earlier version, which looks in the home.
+        if not self.obstacle_file.is_symlink():
+            self.obstacle_file.unlink(missing_ok=True)
+            self.obstacle_file.symlink_to(OBSTACLE)
         self.obstacle_file.write_text("it is starting")
         super().prepare()
 
@@ -76,11 +82,11 @@ class FloatingAddress(Component):
         super().clear()
         if not self.running() and self.address_file.exists():
             interfaces.release(self.address_file.read_text())
-            self.address_file.unlink()
 
     def stop(self, say: Callable[..., None] = print) -> bool:
         was_polite = bool(super().stop(say))
         self.clear()
+        self.address_file.unlink(missing_ok=True)
         return was_polite
 
     def problem(self) -> str | None:
