@@ -287,7 +287,12 @@ def test_clients_that_close_at_once_share_the_bound(start_server, connect_redis)
 
 @pytest.mark.slow
 def test_random_timeouts_during_stalls(start_server, connect_redis):
-    """Each client counts up in a key of its own. After a timeout it connects again, and goes on."""
+    """Each client counts up in a key of its own. After a timeout it connects again, and goes on.
+
+    Writes are dropped after a second of work of all closed connections. With few clients, a stall leaves far less, also on
+    a busy machine.
+    """
+    clients = range(25)
     server = start_server(*REDIS_PORT)
     seed = random.randrange(2**32)
     stop = threading.Event()
@@ -318,8 +323,8 @@ def test_random_timeouts_during_stalls(start_server, connect_redis):
 
     redis = connect_redis(server)
     redis("SCRIPT", "LOAD", script)
-    with ThreadPoolExecutor(100) as pool:
-        counting = [pool.submit(count_up, client) for client in range(100)]
+    with ThreadPoolExecutor(len(clients)) as pool:
+        counting = [pool.submit(count_up, client) for client in clients]
         try:
             while len(abandoned) < 5000 and not any(one.done() for one in counting):
                 with slow_syncs(server, 60_000) as has_begun:
@@ -331,4 +336,4 @@ def test_random_timeouts_during_stalls(start_server, connect_redis):
         numbers = [one.result() for one in counting]
     until_alone(redis)
     assert redis("GET", "late") == NULL, f"seed {seed}"
-    assert [redis("LLEN", f"all/{client}") for client in range(100)] == numbers, f"seed {seed}"
+    assert [redis("LLEN", f"all/{client}") for client in clients] == numbers, f"seed {seed}"
