@@ -81,6 +81,12 @@ def test_a_damaged_log_brings_a_new_copy(site, at, damaged):
     assert "Wrote and checked" in site.succeeds(drill)
 
 
+def test_a_drill_does_not_depend_on_its_output(site):
+    with open("/dev/full", "w") as full, site.begin("--at now --backup silent.dump", stdout=full) as drill:
+        assert drill.wait(300 * SCALE) == 120
+    assert (site.folder / "silent.dump").stat().st_size
+
+
 def test_a_drill_does_not_depend_on_reading_ahead(site):
     """pgBackRest's background readers can race for their lock, and the loser's file never comes. Here, all lose."""
     scratch = site.data / "archive-reading"

@@ -145,7 +145,7 @@ def start(options: argparse.Namespace) -> int:
         # The service never restarts servers on its own, because two machines could then do so at the same time.
         also = ["--restart-servers"] * (options.action == "restart")
         code = service.request("--wait", str(options.wait), "--for-operator", *also)
-    if code == 0:
+    if code in (0, output.OUTPUT_LOST):
         day_two.finish_upgrade(machine, upgrade.postponed_by(options))
         if settings.host.has_servers and machine.store.own.is_primary():
             archive_state.print_after_start(machine.store.own, settings.choices.values)

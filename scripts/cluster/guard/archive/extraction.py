@@ -46,7 +46,8 @@ CLOCKS_DIFFER_SECONDS_MAX = 600
 
 
 def tell(text: str) -> None:
-    print(text, file=sys.stderr, flush=True)
+    with contextlib.suppress(OSError):  # It goes to the operator's output, which may be a full log or a closed pipe.
+        print(text, file=sys.stderr, flush=True)
 
 
 def copies_before(at: float, copies: list[Copy], record: Record) -> list[Copy]:
