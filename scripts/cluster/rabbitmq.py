@@ -1,5 +1,6 @@
 """RabbitMQ: three nodes for quorum queues, and their Erlang port mapper (epmd)."""
 import base64
+import contextlib
 import hashlib
 import http.client
 import json
@@ -22,6 +23,8 @@ VHOST = "armazem"
 HEAL_SECONDS = 20
 # A boot can hang for ever in Erlang's global:sync. RabbitMQ 3.10 notices that, but Erlang 25 only logs its remedy.
 HUNG_BOOT = "handle_info({nodeup,"
+STOPPED_QUEUES = ("[Name || Queue <- rabbit_amqqueue:list_local_quorum_queues(), {Name, _} <- [amqqueue:get_pid(Queue)], "
+                  "whereis(Name) =:= undefined].")
 
 
 def schedulers():
@@ -262,6 +265,16 @@ class RabbitMQ(Component):
         except (OSError, ValueError, RuntimeError, http.client.HTTPException, subprocess.TimeoutExpired):
             return False  # another node hangs
 
+    def has_stopped_queues(self) -> bool:
+        """A start restarts such a node once. It is no `problem`, because a restart does not repair a damaged queue, and the
+        other tiers must start all the same. The management API is cheap to ask, but does not say whose member is missing."""
+        with contextlib.suppress(OSError, ValueError, http.client.HTTPException):
+            self.api("GET", "/health/checks/node-is-quorum-critical")
+            return False
+        with contextlib.suppress(RuntimeError, subprocess.TimeoutExpired):
+            return not self.answers() and self.control("eval", STOPPED_QUEUES).strip() != "[]"
+        return False
+
     def count_seen(self):
         """0 if this node cannot tell."""
         try:
@@ -323,12 +336,12 @@ class RabbitMQTier(Tier):
             if node.disk.is_returning():
                 node.wait(node.problem)
         try:
-            until(lambda: not any(node.problem() for node in nodes), HEAL_SECONDS, "RabbitMQ's nodes to see each other")
+            until(lambda: not any(node.problem() or node.has_stopped_queues() for node in nodes), HEAL_SECONDS, "RabbitMQ to heal")
         except TimedOut:
             seen = {node: node.count_seen() for node in nodes}
             has_majority = sum(count > NODES // 2 for count in seen.values()) > NODES // 2
             outsiders = [node for node in nodes
-                         if (seen[node] <= NODES // 2 and (seen[node] or has_majority)) or node.has_lost_its_log()]
+                         if (seen[node] <= NODES // 2 and (seen[node] or has_majority)) or node.has_stopped_queues()]
             for node in outsiders:
                 node.stop(say=lambda text: None)
             for node in outsiders:

@@ -206,7 +206,8 @@ Findings examine_quorum_queues(const ServiceNodes& nodes, const std::string& use
   Findings findings;
   if (!critical.empty()) {
     findings.warning(check, "these queues have no spare member, so they stop with one more node: " + some_of(critical),
-                     silent.empty() ? "Start all nodes, and add missing members with 'rabbitmq-queues grow NODE all'"
+                     silent.empty() ? "Start all nodes, and add missing members with 'rabbitmq-queues grow NODE all'. "
+                                      "After a full disk, see docs/reference/operations.md#rabbitmq-fails"
                                     : "Start or repair " + listed(silent));
   } else if (is_refused) {
     findings.problem(check, "RabbitMQ's management API refuses the user " + user,
