@@ -289,8 +289,8 @@ def test_clients_that_close_at_once_share_the_bound(start_server, connect_redis)
 def test_random_timeouts_during_stalls(start_server, connect_redis):
     """Each client counts up in a key of its own. After a timeout it connects again, and goes on.
 
-    Writes are dropped after a second of work of all closed connections. With few clients, a stall leaves far less, also on
-    a busy machine.
+    Writes are dropped after a second of work of all closed connections. With few clients, a stall leaves far less,
+    also on a busy machine.
     """
     clients = range(25)
     server = start_server(*REDIS_PORT)
