@@ -24,22 +24,31 @@ Result<std::string> Note::read() {
   return *overwritten + created_;
 }
 
-Result<void> Note::write(std::string_view text) {
-  Result<bool> is_written = bucket_.write_note(name_, text);
+Result<void> Note::write(std::string_view text, bool expects_refusal) {
+  Result<bool> is_written = expects_refusal ? false : bucket_.write_note(name_, text);
   const bool is_refused = is_written && !*is_written;
   MutexLock lock(mutex_);
   refused_ = text;
   tries_left_ = is_refused ? overwrites_tried_max : 0;
   lock.unlock();
-  if (is_refused) {
-    if (const Result<std::string> found = read_newest(); !found) return fail(found.error());
-  }
-  const std::uint64_t newest = newest_;
-  for (int tried = 1; is_written && !*is_written; ++tried) {
-    if (tried > note_names_tried_max) return fail(ErrorCode::unavailable, "no name is free for " + std::string(name_));
-    is_written = bucket_.create_note(numbered(newest + static_cast<std::uint64_t>(tried)), text);
+  for (int tried = 0; is_written && !*is_written; ++tried) {
+    if (tried == note_names_tried_max) return fail(ErrorCode::unavailable, "no name is free for " + std::string(name_));
+    if (tried > 0 || !is_prepared_) {
+      if (const Result<std::string> found = read_newest(); !found) return fail(found.error());
+    }
+    const std::uint64_t number = newest_ + 1;
+    is_written = bucket_.create_note(numbered(number), text);
+    if (is_written) newest_ = number;
   }
   return is_written ? Result<void>() : fail(std::move(is_written.error()));
+}
+
+// Without a numbered note, the first name stays right, even if the archive is emptied.
+Result<void> Note::prepare_write() {
+  if (is_prepared_ && newest_ == 0) return {};
+  const Result<std::string> found = read_newest();
+  is_prepared_ = found.has_value();
+  return found ? Result<void>() : fail(found.error());
 }
 
 bool Note::try_again() {
@@ -56,12 +65,14 @@ bool Note::try_again() {
 
 std::string Note::numbered(std::uint64_t number) const { return std::string(name_) + "-" + std::to_string(number); }
 
-// The step doubles while it finds a note. The search begins anew if the archive was emptied.
+// The step doubles while it finds notes, but a single new one costs only one call. The search begins anew if the archive
+// was emptied.
 Result<std::string> Note::read_newest() {
   std::uint64_t newest = newest_;
   Result<std::string> text = newest == 0 ? std::string() : bucket_.read_note(numbered(newest));
   if (!text) return text;
   if (text->empty()) newest = 0;
+  const std::uint64_t known = newest;
   for (std::uint64_t step = 1; step > 0;) {
     Result<std::string> later = bucket_.read_note(numbered(newest + step));
     if (!later) return later;
@@ -69,7 +80,8 @@ Result<std::string> Note::read_newest() {
       step /= 2;
     } else {
       text = std::move(later);
-      newest += std::exchange(step, 2 * step);
+      newest += step;
+      step = newest - known;
     }
   }
   newest_ = newest;

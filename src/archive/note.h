@@ -24,7 +24,11 @@ class Note {
 
   // The result contains the text that was written last, and is empty if there is none.
   [[nodiscard]] Result<std::string> read();
-  [[nodiscard]] Result<void> write(std::string_view text);
+  [[nodiscard]] bool has_numbered_names() const noexcept { return newest_ > 0; }
+  // If it `expects_refusal`, it saves a call, and leaves the usual name to `try_again`.
+  [[nodiscard]] Result<void> write(std::string_view text, bool expects_refusal = false);
+  // Finds the next free name in advance, so that `write` needs no search. Once it was called, call it regularly.
+  [[nodiscard]] Result<void> prepare_write();
   // Call it at each step. Returns true if the last text has only now reached the name that 0.5.0 reads.
   bool try_again();
 
@@ -36,6 +40,7 @@ class Note {
   Bucket& bucket_;
   const std::string_view name_;
   std::atomic<std::uint64_t> newest_{0};  // The next search begins here.
+  std::atomic<bool> is_prepared_{false};
   Mutex mutex_;
   std::optional<std::string> overwritten_ GUARDED_BY(mutex_);  // These two texts were read last.
   std::string created_ GUARDED_BY(mutex_);

@@ -111,7 +111,7 @@ def test_a_bucket_that_forbids_overwriting_and_deleting(archive_at, status, code
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("overwrites", "call_seconds"), [(True, 3.5), (False, 0.4)])
+@pytest.mark.parametrize(("overwrites", "call_seconds"), [(True, 3.5), (False, 1.3)])
 def test_an_owner_on_a_slow_link_keeps_its_archive(archive_at, overwrites, call_seconds):
     storage, delay = MockS3() if overwrites else write_once(MockS3()), 0
 
