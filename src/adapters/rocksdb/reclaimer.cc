@@ -16,6 +16,7 @@ namespace {
 constexpr std::uint64_t nearly_full_bytes = std::uint64_t{64} << 20;
 constexpr std::uint64_t short_log_bytes = std::uint64_t{8} << 20;
 constexpr std::uint64_t short_change_log_bytes = std::uint64_t{16} << 20;  // It must hold two of its write buffers.
+constexpr std::uint64_t small_compaction_bytes = std::uint64_t{16} << 20;  // It must fit what is left of the reserve.
 constexpr std::uint64_t merged_bytes_max = std::uint64_t{16} << 20;  // All writes wait for a merge.
 // RocksDB slows all writes down when 20 flushed tables wait for a compaction, and stops them at 36.
 constexpr std::size_t merged_from_tables = 12;
@@ -114,12 +115,15 @@ void Reclaimer::shorten_logs() {
       is_nearly_full && disk_.is_full() && logged_bytes_ >= std::max(disk_.writable_bytes() / 2, short_log_bytes / 8);
   if ((is_nearly_full && logged_bytes_ >= short_log_bytes) || takes_the_room) flush_all();
   const std::uint64_t usual = options_.change_log_bytes_max;
-  if (has_short_change_log_ ? !disk_.has_spare(nearly_full_bytes + usual) : !is_nearly_full) return;
+  if (is_saving_room_ ? !disk_.has_spare(nearly_full_bytes + usual) : !is_nearly_full) return;
   if (!disk_.has_room_for(0)) return;  // RocksDB writes its options to a file.
-  has_short_change_log_ = !has_short_change_log_;
-  const std::uint64_t bytes = has_short_change_log_ ? std::min(usual, short_change_log_bytes) : usual;
+  is_saving_room_ = !is_saving_room_;
+  const std::uint64_t bytes = is_saving_room_ ? std::min(usual, short_change_log_bytes) : usual;
   const std::string bound = "{max_table_files_size=" + std::to_string(bytes) + "}";
   engine_.db->SetOptions(engine_.changes(), {{"compaction_options_fifo", bound}}).PermitUncheckedError();
+  const std::string compaction_bytes = std::to_string(
+      is_saving_room_ ? small_compaction_bytes : engine_.wanted[records_at].options.max_compaction_bytes);
+  engine_.db->SetOptions(engine_.records(), {{"max_compaction_bytes", compaction_bytes}}).PermitUncheckedError();
 }
 
 // The small flushes of a full disk pile up while compactions have no room.

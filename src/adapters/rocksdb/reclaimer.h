@@ -1,7 +1,7 @@
 // Gives the space of deleted data back. RocksDB alone does that only while writes keep coming (docs/adr/0038).
 //
 // It compacts when enough was deleted, which also removes the markers of deleted keys that lists would step over. When
-// the disk is nearly full, it keeps the write-ahead log and the change log short.
+// the disk is nearly full, it keeps the write-ahead log and the change log short, and compactions small.
 //
 // Thread rule: the writer's strand. Compactions run on a thread of its own.
 #pragma once
@@ -60,7 +60,7 @@ class Reclaimer {
   std::uint64_t written_bytes_ = 0;
   bool has_compacted_ = false;  // Before that, the garbage of earlier processes is unknown.
   bool was_quiet_ = false;  // The store was quiet at that compaction.
-  bool has_short_change_log_ = false;
+  bool is_saving_room_ = false;
   std::array<std::string, meta_at + 1> merged_up_to_;  // These were the newest tables after the last merges.
   std::array<std::string, meta_at + 1> merged_paths_;  // These are the newest inputs of those merges.
   std::uint64_t tombstones_purged_before_ms_ = 0;
