@@ -432,3 +432,47 @@ def test_no_returning_job_is_lost(serve, connect_redis, free, count, size, secon
         until(lambda: answers.total() >= count, 30, "the producers have begun")
         assert count_lost_jobs(server, seconds_of_job, rounds) == 0
     assert connect_redis(server)("LLEN", "jobs") == 200
+
+
+def delete_and_set(key):
+    return [("DEL", key), ("HSET", key, "field", os.urandom(20_000))]
+
+
+def change_a_field_and_add_one(key):
+    return [("HSET", key, "field", os.urandom(20_000), os.urandom(4), 1)]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("rewrite", [delete_and_set, change_a_field_and_add_one])
+def test_other_rewrites_leave_the_room_of_jobs_and_compactions(tmp_path, start_server, connect_redis, rewrite):
+    keys = 30_000
+    with small_disk(tmp_path, 900 * 1024) as disk:
+        server = start_server(*REDIS_PORT, data=disk.folder / "data", prefix=disk.enter)
+        redis = connect_redis(server)
+        redis.socket.settimeout(120)
+        assert redis("RPUSH", "jobs", *[JOB] * 200) == 200
+        for first in range(0, keys, 50):
+            writes = [("HSET", key, "field", os.urandom(20_000)) for key in range(first, first + 50)]
+            assert redis.pipeline(writes) == [1] * 50
+        server.stop()  # A compaction would change the free space under the ballast.
+        leave_free(disk, 125 * MiB)
+        redis = connect_redis(server.start())
+        assert redis("RPOP", "jobs") == JOB
+        stop = threading.Event()
+
+        def flood():
+            with RespConnection(server.redis_address) as client:
+                client.socket.settimeout(120)
+                while not stop.is_set():
+                    client.pipeline([write for key in random.sample(range(keys), 50) for write in rewrite(key)])
+
+        with ThreadPoolExecutor(2) as pool:
+            floods = [pool.submit(flood) for _ in range(2)]
+            try:
+                assert count_lost_jobs(server, 0.3, 15) == 0
+            finally:
+                stop.set()
+        for one in floods:
+            one.result()
+        until(lambda: free_bytes(disk) > 40 * MiB, 60, "compactions have room")
+        assert redis("BRPOP", "jobs", 30) == [b"jobs", JOB]

@@ -1,12 +1,9 @@
 #include "adapters/rocksdb/write/footprint.h"
 
-#include <utility>
-
 namespace armazem::rocks {
 namespace {
 
 constexpr std::int64_t lock_bytes_max = 256;
-constexpr std::uint64_t heartbeat_bytes_max = std::uint64_t{16} << 10;
 constexpr std::int64_t worker_script_bytes_max = std::int64_t{128} << 10;
 
 }  // namespace
@@ -19,22 +16,22 @@ void Footprint::add_key(const std::optional<ValueOutline>& before, const std::op
     shrinks_sorted_set_ = shrinks_sorted_set_ || before->shape == Shape::sorted_set;
     deletes_hash_ = deletes_hash_ || (before->shape == Shape::hash && !after);
   }
+  only_removes_ = only_removes_ && (!after || (after->shape != Shape::string && after->members < old_members));
   if (!after) return;
   const bool has_more = after->members > old_members;
   const bool is_set = after->shape == Shape::string && !after->is_edit;
   enters_queue_ = enters_queue_ || (has_more && (after->shape == Shape::list || after->shape == Shape::sorted_set));
   pushes_ = pushes_ || (after->shape == Shape::list && has_more) || (is_set && !after->expires);
   sets_string_ = sets_string_ || is_set;
-  overwrites_ = overwrites_ || (before && after->members == old_members);
-  overwrites_string_ = overwrites_string_ ||
-                       (before && before->shape == Shape::string && std::cmp_greater(before->bytes, lock_bytes_max));
   creates_key_ = creates_key_ || !before;
   adds_to_stream_ = adds_to_stream_ || (after->shape == Shape::stream && has_more);
   changes_hash_ = changes_hash_ || after->shape == Shape::hash;
 }
 
-bool Footprint::is_large_overwrite() const noexcept {
-  return overwrites_string_ || (overwrites_ && !removes_ && rewritten_bytes_ > heartbeat_bytes_max);
+Footprint Footprint::with_old_versions() const noexcept {
+  Footprint whole = *this;
+  if (!only_removes_) whole.growth_ = written_bytes_;
+  return whole;
 }
 
 Footprint::Kind Footprint::kind() const noexcept {

@@ -1,8 +1,6 @@
 // Sums up what one transaction does to the data, for the rules of a full disk (reserve_rules.h).
 #pragma once
 
-#include <algorithm>
-#include <cstddef>
 #include <cstdint>
 #include <optional>
 
@@ -16,7 +14,6 @@ struct ValueOutline {
   std::uint64_t members = 0;
   bool expires = false;
   bool is_edit = false;  // It was made from the value before it, as a counter is.
-  std::size_t bytes = 0;
 };
 
 class Footprint {
@@ -33,29 +30,27 @@ class Footprint {
   // Call it for each changed key and page.
   void add_bytes(std::uint64_t before, std::uint64_t after) noexcept {
     growth_ += static_cast<std::int64_t>(after - before);
-    rewritten_bytes_ += std::min(before, after);
+    written_bytes_ += static_cast<std::int64_t>(after);
   }
 
   [[nodiscard]] Kind kind() const noexcept;
   [[nodiscard]] std::int64_t growth() const noexcept { return growth_; }
-  // Returns true if it gives a new value or expiry to a string that is larger than a lock. Also if it removes nothing, changes
-  // a key that keeps its number of members, and writes more than a few pages again.
-  [[nodiscard]] bool is_large_overwrite() const noexcept;
+  // Returns the footprint of the same change if what it replaces keeps its space. That of a pure removal stays as it is.
+  [[nodiscard]] Footprint with_old_versions() const noexcept;
   // Returns true if it adds to a list or a sorted set, or changes a hash. So it accounts for what it pops.
   [[nodiscard]] bool keeps_track() const noexcept { return enters_queue_ || changes_hash_ || deletes_hash_; }
   [[nodiscard]] bool shrinks_sorted_set() const noexcept { return shrinks_sorted_set_; }
 
  private:
   std::int64_t growth_ = 0;
-  std::uint64_t rewritten_bytes_ = 0;
+  std::int64_t written_bytes_ = 0;
   bool has_keys_ = false;
   bool removes_ = false;
+  bool only_removes_ = true;
   bool shrinks_sorted_set_ = false;
   bool enters_queue_ = false;
   bool pushes_ = false;
   bool sets_string_ = false;
-  bool overwrites_ = false;
-  bool overwrites_string_ = false;
   bool creates_key_ = false;
   bool adds_to_stream_ = false;
   bool changes_hash_ = false;

@@ -14,8 +14,7 @@ FootprintMeter::KeyState FootprintMeter::state_of(const Slot& slot, const Record
   const ValueOutline outline{.shape = shape_of(value.content_type),
                              .members = count_of_members(bytes, value.content_type, value.form).value_or(0),
                              .expires = record.expires_at_ms.has_value(),
-                             .is_edit = stamps::is_edit(record.version.op()),
-                             .bytes = bytes.size()};
+                             .is_edit = stamps::is_edit(record.version.op())};
   return {record.version, outline, slot.key->text().size() + bytes.size()};
 }
 

@@ -44,7 +44,7 @@ class DiskModel {
     const auto admission =
         rules_.judge(footprint, {.sender = ReserveClaim::Sender::connection, .pop = pop}, reserve, now_);
     if (admission == ReserveRules::Admission::refused) return false;
-    rules_.charge(footprint.growth(), admission);
+    rules_.charge(footprint, admission);
     grown_ += footprint.growth();
     return true;
   }
@@ -108,40 +108,78 @@ TEST(ReserveModel, AJobIsLostOnlyBesideProducersThatFillTheRoomAndTheQueueDrains
   EXPECT_GT(seeds_with_a_loss, 0) << "the seeds must reach the limit";
 }
 
-// RQ changes a hash after each pop, and forgets its job if that fails.
-TEST(ReserveModel, ASmallWriteOfAnyKindIsAdmittedRightAfterATaking) {
-  using Admission = ReserveRules::Admission;
-  const auto change = [](Shape shape, std::uint64_t members_after, std::uint64_t bytes_after) {
-    Footprint footprint;
-    footprint.add_key(ValueOutline{shape, 1}, ValueOutline{shape, members_after});
-    footprint.add_bytes(1'000, bytes_after);
-    return footprint;
-  };
-  int takings = 0;
-  for (std::uint64_t seed = 0; seed < 200; ++seed) {
-    DiskModel dice(seed);
-    ReserveRules rules(DiskModel::reserve);
-    MonotonicTime now{std::chrono::hours(1)};
-    const auto writable = static_cast<std::uint64_t>(dice.draw(4, 128) << 20);
-    const auto write = [&](const Footprint& footprint, ReserveClaim::Pop pop = ReserveClaim::Pop::none) {
-      const Admission admission =
-          rules.judge(footprint, {.sender = ReserveClaim::Sender::connection, .pop = pop}, writable, now);
-      if (admission != Admission::refused) rules.charge(footprint.growth(), admission);
-      return admission != Admission::refused;
-    };
-    for (int step = 0; step < 200; ++step) {
-      now += std::chrono::milliseconds(dice.draw(0, 4'000));
-      rules.note_disk(DiskModel::reserve, static_cast<std::uint64_t>(dice.draw(0, 120) << 20));
-      ASSERT_TRUE(write(change(Shape::hash, 1, 1'000))) << "a heartbeat needs no pop; seed " << seed;
-      write(change(Shape::list, 2, static_cast<std::uint64_t>(dice.draw(0, 1'000'000))));
-      if (!write(change(Shape::list, 0, 0), ReserveClaim::Pop::single)) continue;
-      ++takings;
-      for (const Footprint& next :
-           {change(Shape::hash, 1, 1'000), change(Shape::string, 1, 1'100), change(Shape::list, 2, 2'000)})
-        ASSERT_TRUE(write(next)) << "seed " << seed << ", step " << step;
+// Clients rewrite their data in every way, and compactions free the old versions at random times, or never.
+class RewriteModel {
+ public:
+  explicit RewriteModel(std::uint64_t seed) : dice_(seed), compacts_(seed % 2 == 0) {}
+
+  void rewrite() {
+    now_ += std::chrono::milliseconds(dice_.draw(0, 300));
+    if (compacts_ && dice_.draw(0, 200) == 0) old_bytes_ = dice_.draw(0, old_bytes_);
+    const Shape shape = dice_.draw(0, 1) == 0 ? Shape::string : Shape::hash;
+    const std::int64_t bytes = std::int64_t{1} << dice_.draw(10, 20);
+    const ValueOutline value{shape, 1, dice_.draw(0, 1) == 0};
+    if (dice_.draw(0, 1) == 0) {
+      write(value, value, bytes, bytes + dice_.draw(-50, 50));
+    } else {
+      EXPECT_TRUE(write(value, std::nullopt, bytes, 0)) << "deletes go on";
+      write(std::nullopt, value, 0, bytes);
     }
+    EXPECT_LE(old_bytes_ + data_bytes_, DiskModel::reserve / 16 * 11) << "the rest is for compactions";
   }
-  EXPECT_GT(takings, 1'000);
+
+  // RQ changes a hash after each pop, and forgets its job if that fails. Returns false while takings pause.
+  bool move_job() {
+    if (!write(ValueOutline{Shape::list, 2}, ValueOutline{Shape::list, 1}, 4'000, 3'000, ReserveClaim::Pop::single))
+      return false;
+    EXPECT_TRUE(write(ValueOutline{Shape::hash, 1}, ValueOutline{Shape::hash, 1}, 60'000, 60'000));
+    EXPECT_TRUE(write(ValueOutline{Shape::list, 1}, ValueOutline{Shape::list, 2}, 3'000, 4'000));
+    return true;
+  }
+
+  void rest_and_compact() {
+    now_ += ReserveRules::pause;
+    old_bytes_ = 0;
+  }
+
+ private:
+  bool write(const std::optional<ValueOutline>& before, const std::optional<ValueOutline>& after,
+             std::int64_t bytes_before, std::int64_t bytes_after, ReserveClaim::Pop pop = ReserveClaim::Pop::none) {
+    Footprint footprint;
+    footprint.add_key(before, after);
+    footprint.add_bytes(static_cast<std::uint64_t>(bytes_before), static_cast<std::uint64_t>(bytes_after));
+    const auto grown = static_cast<std::uint64_t>(std::max<std::int64_t>(old_bytes_ + data_bytes_, 0));
+    rules_.note_disk(grown, grown);
+    const auto admission =
+        rules_.judge(footprint, {.sender = ReserveClaim::Sender::connection, .pop = pop}, DiskModel::reserve, now_);
+    if (admission == ReserveRules::Admission::refused) return false;
+    rules_.charge(footprint, admission);
+    old_bytes_ += bytes_before;
+    data_bytes_ += footprint.growth();
+    return true;
+  }
+
+  DiskModel dice_;
+  const bool compacts_;
+  ReserveRules rules_{DiskModel::reserve};
+  MonotonicTime now_{std::chrono::hours(1)};
+  std::int64_t old_bytes_ = 0;
+  std::int64_t data_bytes_ = 0;
+};
+
+TEST(ReserveModel, RewritesLeaveRoomForCompactionsAndPauseTakingsBeforeAWorkerIsRefused) {
+  int paused = 0;
+  for (std::uint64_t seed = 0; seed < 100 && !HasFailure(); ++seed) {
+    SCOPED_TRACE("seed " + std::to_string(seed));
+    RewriteModel model(seed);
+    for (int step = 0; step < 2'000 && !HasFailure(); ++step) {
+      model.rewrite();
+      if (step % 10 == 0 && !model.move_job()) ++paused;
+    }
+    model.rest_and_compact();
+    EXPECT_TRUE(model.move_job());
+  }
+  EXPECT_GT(paused, 0) << "the seeds must reach the limit";
 }
 
 TEST(ReserveModel, WithoutProducersNoJobIsLost) {

@@ -54,7 +54,7 @@ Room ReservePass::claim_room(std::uint32_t item, const Footprint& footprint) {
   const auto growth = static_cast<std::uint64_t>(std::max<std::int64_t>(footprint.growth(), 0));
   const Room room = find_room(item, copies_on_disk * growth + kept_free_bytes);
   if (room != Room::granted) return room;
-  rules_.charge(footprint.growth(), admission);
+  rules_.charge(footprint, admission);
   claim.has_overdrawn = admission == ReserveRules::Admission::overdrawn;
   kept_free_bytes_ = std::max(kept_free_bytes_, kept_free_bytes);
   return room;

@@ -71,7 +71,7 @@ class FullDisk : public testing::Test {
  protected:
   Admission write(const Footprint& one, ReserveClaim claim = {Sender::connection}) {
     const Admission admission = rules_.judge(one, claim, writable_bytes_, now_);
-    if (admission != Admission::refused) rules_.charge(one.growth(), admission);
+    if (admission != Admission::refused) rules_.charge(one, admission);
     return admission;
   }
   int count_admitted(const Footprint& one, Sender sender = Sender::connection) {
@@ -100,22 +100,41 @@ TEST_F(FullDisk, EachKindLeavesRoomForTheNext) {
   EXPECT_EQ(count_admitted(footprint({new_hash}, 1'000)), 4);
 }
 
-TEST_F(FullDisk, OldVersionsStopOnlyLargeOverwrites) {
-  constexpr KeyChange session{ValueOutline{.bytes = 257}, ValueOutline{.bytes = 258}};
-  constexpr KeyChange lock{ValueOutline{.bytes = 256}, ValueOutline{.bytes = 256}};
-  EXPECT_TRUE(takes());
-  rules_.note_disk(30'000, 8'000);
-  EXPECT_EQ(write(footprint({session}, 257, 257)), Admission::admitted);
-  rules_.note_disk(30'000, 8'001);
-  EXPECT_EQ(write(footprint({session}, 258, 257)), Admission::refused);
-  EXPECT_EQ(write(footprint({session, push})), Admission::refused);
-  EXPECT_EQ(write(footprint({session, members(Shape::set, 2, 1)})), Admission::refused);
-  EXPECT_EQ(write(footprint({lock, members(Shape::hash, 5, 5)}, 500, 500)), Admission::admitted);
-  EXPECT_EQ(write(footprint({members(Shape::hash, 5, 5)}, 20'000, 20'000)), Admission::refused);
-  EXPECT_EQ(write(footprint({members(Shape::hash, 5, 5), pop}, 20'000, 20'000)), Admission::admitted);
-  EXPECT_EQ(write(footprint({push}, 20'100, 20'000)), Admission::overdrawn);
+constexpr KeyChange overwrite{ValueOutline(), ValueOutline()};
+constexpr KeyChange heartbeat = members(Shape::hash, 5, 5);
+
+TEST_F(FullDisk, OldVersionsAreFreeUpToAnEighthOfTheReserve) {
+  rules_.note_disk(30'000, 4'000);
+  EXPECT_EQ(write(footprint({overwrite}, 100, 100)), Admission::admitted);
+  EXPECT_EQ(write(footprint({overwrite}, 100, 100)), Admission::overdrawn);
+  EXPECT_EQ(write(footprint({overwrite}, 100, 100), {Sender::other}), Admission::refused);
+  EXPECT_EQ(write(footprint({heartbeat}, 100, 100)), Admission::admitted);
   rules_.note_disk(30'000, 1'000);
-  EXPECT_EQ(write(footprint({session}, 257, 257)), Admission::admitted);
+  EXPECT_EQ(write(footprint({overwrite}, 100, 100)), Admission::admitted);
+}
+
+TEST_F(FullDisk, LargeRewritesLeaveRoomForSmallOnesAndForJobs) {
+  EXPECT_TRUE(takes());
+  rules_.note_disk(30'000, 4'001);
+  EXPECT_EQ(count_admitted(footprint({heartbeat}, 1'000, 1'000)), 2 + 5);
+  EXPECT_NE(write(footprint({heartbeat}, 1, 1)), Admission::refused);
+  EXPECT_EQ(write(footprint({push}, 500, 1)), Admission::overdrawn);
+}
+
+TEST_F(FullDisk, DeletedBytesPayForNothingWhileTheyKeepTheirSpace) {
+  EXPECT_TRUE(takes());
+  rules_.note_disk(30'000, 4'001);
+  for (int turn = 0; turn < 6; ++turn) {
+    EXPECT_EQ(write(footprint({{ValueOutline(), std::nullopt}}, 0, 1'000)), Admission::admitted);
+    EXPECT_EQ(write(footprint({{std::nullopt, ValueOutline()}}, 1'000)), Admission::overdrawn);
+  }
+  EXPECT_EQ(write(footprint({{ValueOutline(), std::nullopt}}, 0, 1'000)), Admission::admitted);
+  EXPECT_EQ(write(footprint({{std::nullopt, ValueOutline()}}, 1'000)), Admission::refused);
+}
+
+TEST_F(FullDisk, OldVersionsStopNoRemoval) {
+  rules_.note_disk(30'000, 30'000);
+  EXPECT_EQ(count_admitted(footprint({members(Shape::hash, 5, 4)}, 900, 1'000)), 1'000);
 }
 
 TEST_F(FullDisk, APopOpensTheOverdraftForFiveMinutes) {
