@@ -61,7 +61,7 @@ TEST(ArchiveSimulation, FindsWrongOwners) {
   EXPECT_THAT(first_violation(Bug::any_change_is_rival, {&Simulation::late_upload_after_reboot}),
               HasSubstr("the owner stops"));
   EXPECT_THAT(first_violation(Bug::hides_a_refusal, {&Simulation::copy_of_running_server}), HasSubstr("second server"));
-  EXPECT_THAT(first_violation(Bug::overlooks_numbered_notes, {&Simulation::drill}), HasSubstr("not catch up"));
+  EXPECT_THAT(first_violation(Bug::overlooks_numbered_notes, {&Simulation::drill}), HasSubstr("a drill takes"));
   EXPECT_THAT(first_violation(Bug::torn_object_is_rival), HasSubstr("the owner stops"));
   EXPECT_THAT(first_violation(Bug::gives_up_at_once, {&Simulation::rolling_deployment}), HasSubstr("with no server"));
 }
