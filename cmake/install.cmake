@@ -34,7 +34,7 @@ install(FILES scripts/arguments.py DESTINATION share/armazem/scripts)
 install(DIRECTORY scripts/cluster scripts/first_start DESTINATION share/armazem/scripts
   FILES_MATCHING PATTERN "*.py" PATTERN __pycache__ EXCLUDE)
 install(DIRECTORY deploy/haproxy deploy/keepalived deploy/nginx deploy/postgres deploy/rabbitmq deploy/redis
-  DESTINATION share/armazem/deploy FILES_MATCHING PATTERN "*.in")
+  DESTINATION share/armazem/deploy FILES_MATCHING PATTERN "*.in" PATTERN "*.erl")
 install(PROGRAMS deploy/rabbitmq/start-node.sh DESTINATION share/armazem/deploy/rabbitmq)
 
 # A package fits one release of Debian, whose libraries it uses. That of a newer release counts as newer.

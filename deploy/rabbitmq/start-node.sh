@@ -87,4 +87,9 @@ fi
 if [ -n "$peers" ] && { [ -e "$joining" ] || [ -e "$copying" ]; }; then
   complete_return &
 fi
+
+# RabbitMQ boots only after fail_stop.erl is installed. Its start script splits these arguments at spaces.
+install='{ok,M,B}=compile:file(os:getenv("FAIL_STOP"),[binary,report]),code:load_binary(M,"",B),M:install()'
+export FAIL_STOP="$config/fail_stop.erl" RABBITMQ_NODE_ONLY=1
+export RABBITMQ_SERVER_START_ARGS="-eval $install -s rabbit boot ${RABBITMQ_SERVER_START_ARGS:-}"
 exec rabbitmq-server

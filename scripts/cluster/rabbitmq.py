@@ -157,13 +157,12 @@ class RabbitMQ(Component):
             "definitions.json": {f"{user}_HASH": password_hash(self.settings.secret(f"rabbitmq-{user.lower()}"))
                                  for user in ("OPERATOR", "ADMIN", "ARMAZEM")},
         }
-        return {self.home / name: templates.text(f"rabbitmq/{name}.in", **each) for name, each in values.items()}
+        filled = {self.home / name: templates.text(f"rabbitmq/{name}.in", **each) for name, each in values.items()}
+        return filled | {self.home / "fail_stop.erl": templates.text("rabbitmq/fail_stop.erl")}
 
     def command(self):
-        if self.disk in self.tier.disks.lost() or self.disk.is_returning():
-            path = f"PATH={self.tier.programs()}:{self.environment()['PATH']}"
-            return ["env", path, "sh", str(self.home / "start-node.sh")]
-        return [str(self.tier.programs() / "rabbitmq-server")]
+        path = f"PATH={self.tier.programs()}:{self.environment()['PATH']}"
+        return ["env", path, "sh", str(self.home / "start-node.sh")]
 
     def environment(self):
         """Configures everything by environment variables, nothing from /etc/rabbitmq. rabbitmqctl and similar tools

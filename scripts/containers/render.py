@@ -230,6 +230,7 @@ def _rabbitmq(deployment, disks, disk):
         PEERS=disks.peer_settings(disk))
     templates.render("rabbitmq/advanced.config.in", config / "advanced.config")
     templates.render("rabbitmq/enabled_plugins.in", config / "enabled_plugins")
+    templates.render("rabbitmq/fail_stop.erl", config / "fail_stop.erl")
     templates.render(
         "rabbitmq/definitions.json.in", config / "definitions.json",
         **{f"{user}_HASH": password_hash(deployment.secret(f"rabbitmq-{user.lower()}")) for user in ("OPERATOR", "ADMIN", "ARMAZEM")})

@@ -30,8 +30,9 @@ def test_programs_come_from_the_folders_first(folder, monkeypatch):
     (folder / "empty").mkdir()
     monkeypatch.setenv(server_path.VARIABLE, f"{folder / 'empty'}:{folder}")
     components = Cluster.make(folder / "data", free_ports=True, sql="single").components
-    for component, name in programs.items():
-        assert components[component].command()[0] == str(folder / name)
+    for component in "redis-1", "postgres", "epmd":
+        assert components[component].command()[0] == str(folder / programs[component])
+    assert components["rabbitmq-1"].command()[1].startswith(f"PATH={folder}:")
     assert components["rabbitmq-1"].environment()["PATH"].startswith(f"{folder / 'empty'}:{folder}:")
 
 
