@@ -313,7 +313,7 @@ stage_current() {
       pytests "the current servers lose each tier" release tests/e2e/test_tiers_away.py
     fi
     stop_cluster
-    pytests "lost disks of the current brokers, and doctor" release tests/cluster/test_{lost_broker_disk,doctor_*}.py \
+    pytests "lost and full disks of the current brokers, and doctor" release tests/cluster/test_{{lost,full}_broker_disk,doctor_*}.py \
       -n 3 --dist loadfile
   fi
   stop_cluster

@@ -16,7 +16,7 @@ import pytest
 
 from cluster import Cluster
 from cluster.component import base_environment
-from cluster.rabbitmq import erlang_path, program_folders
+from cluster.rabbitmq import RabbitMQ, erlang_path, program_folders
 from support import disks
 from support.client import Client
 from support.http_raw import Closed
@@ -78,8 +78,14 @@ def missing(cluster: Cluster, keys: list[str]) -> list[str]:
         return [key for key in keys if client.get(key, STRONG, "?raw").body != value_of(key)]
 
 
+def has_saved_the_queue(node: RabbitMQ) -> bool:
+    """RabbitMQ 3.10 saves the name of a new queue a moment late, and forgets the queue if it is killed before that."""
+    return any(b"store-events.0" in file.read_bytes() for file in node.database.glob("*/quorum/*/names.dets"))
+
+
 def test_every_write_arrives(cluster: Cluster, disk: types.SimpleNamespace) -> None:
     nodes = cluster.tiers["rabbitmq"].nodes
+    until(lambda: all(map(has_saved_the_queue, nodes)), 60, "the new queue to be on disk")
     until(lambda: missing(cluster, write(cluster, 1)), 60, "writes to be queued")
     queued = write(cluster, WRITES)
     assert len(missing(cluster, queued)) == WRITES

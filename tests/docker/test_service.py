@@ -72,6 +72,14 @@ def test_a_crashed_container_is_started_again(stack, service):
     judge(stack, load, f"{name} crashed", broken, healed)
 
 
+def test_a_broker_ends_at_a_failed_write_and_is_started_again(stack):
+    stack.inside("rabbitmq-2", "rabbitmqctl", "eval", 'ra_lib:write_file("/dev/full", <<"x">>).')
+    until(lambda: stack.logged(["rabbitmq-2"], "RabbitMQ ends to keep its queues intact"), 60, "the broker to end")
+    until(lambda: stack.running("rabbitmq-2") and stack.inside("rabbitmq-2", "rabbitmqctl", "await_startup")[0] == 0, 240,
+          "Docker to start it again", every=1)
+    stack.wait_until_healthy()
+
+
 def primaries(stack):
     """Addresses of the Redis nodes that serve slots, as the second one sees it."""
     code, text = stack.inside("redis-2", "redis-cli", "--user", "operator", "--no-auth-warning", "cluster", "nodes",
