@@ -122,9 +122,8 @@ def run_erlang(expression: str, folder: Path) -> subprocess.CompletedProcess[str
         "SOURCE": str(ROOT / "deploy/rabbitmq/fail_stop.erl"),
     }
     command = ["erl", "-noinput", "-eval", f"{install}, {expression}, halt(0)"]
-    return subprocess.run(
-        command, cwd=folder, env=base_environment() | variables, capture_output=True, text=True, check=False, timeout=120
-    )
+    environment = base_environment() | variables
+    return subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=False, timeout=60)
 
 
 @pytest.mark.parametrize("call", ['ra_lib:write_file("full.tmp", <<"x">>)', 'rabbit_file:write_file("full", <<"x">>)'])
