@@ -56,16 +56,14 @@ Result<void> ClaimAnswerer::step(const std::function<Role()>& current_role) {
   const bool is_open = !claim->empty() && (*claim != answered_ || is_owner != was_owner_);
   reading.unlock();
   Note& note = is_owner ? notes_.answer : notes_.of_candidate;
-  const bool expects_refusal = notes_.claim.has_numbered_names();
-  if (auto written = is_open ? note.write(*claim, expects_refusal) : Result<void>(); !written) return written;
-  MutexLock writing(mutex_);
+  if (!is_open) note.try_again();
+  if (auto written = is_open ? note.write(*claim) : Result<void>(); !written) return written;
+  const MutexLock writing(mutex_);
   // The claim that a new owner finds is an old one, or its own.
   if (is_open && was_owner_) log::warn("another server has asked for the archive; this one keeps it while it runs");
   answered_ = std::move(*claim);
   was_owner_ = is_owner;
-  writing.unlock();
-  note.try_again();
-  return is_open ? Result<void>() : note.prepare_write();
+  return {};
 }
 
 }  // namespace armazem::archive

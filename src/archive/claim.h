@@ -20,9 +20,9 @@ namespace armazem::archive {
 
 struct ClaimNotes {
   Bucket& bucket;
-  Note claim{bucket, "armazem-claim"};
-  Note answer{bucket, "armazem-answer"};
-  Note of_candidate{bucket, "armazem-candidate"};
+  Note claim{bucket, "claim", Note::Listed::on_request};
+  Note answer{bucket, "answer"};
+  Note of_candidate{bucket, "candidate"};
 };
 
 // A directory that gets this error must not claim again, or it would win as soon as the owner is down for a moment.

@@ -2,53 +2,48 @@
 
 #include <utility>
 
+#include "core/text.h"
+
 namespace armazem::archive {
 namespace {
 
-constexpr int note_names_tried_max = 16;  // Each one that is taken means that another server writes at this moment.
 constexpr int overwrites_tried_max = 25;  // A claim is decided in fewer steps.
+constexpr std::string_view list_request = "armazem-write-once";
+constexpr std::uint64_t note_numbers_end = 1'000'000'000'000;
+constexpr std::size_t note_number_digits = 12;
+constexpr std::size_t named_text_chars_max = 160;  // Some storage allows 255 for a name.
 
 }  // namespace
 
-// A new text under the usual name is returned at once, so that the search does not delay the answer to it.
+Note::Note(Bucket& bucket, std::string_view name, Listed listed)
+    : bucket_(bucket),
+      name_("armazem-" + std::string(name)),
+      prefix_("armazem-note-" + std::string(name) + "-"),
+      listed_(listed) {}
+
+// A new text under the usual name is returned at once, so that the list does not delay the answer to it.
 Result<std::string> Note::read() {
   Result<std::string> overwritten = bucket_.read_note(name_);
   if (!overwritten) return overwritten;
   MutexLock comparing(mutex_);
   if (std::exchange(overwritten_, *overwritten).value_or(*overwritten) != *overwritten) return *overwritten + created_;
   comparing.unlock();
-  Result<std::string> created = read_newest();
+  Result<std::string> created = read_numbered();
   if (!created) return created;
   const MutexLock noting(mutex_);
   created_ = std::move(*created);
   return *overwritten + created_;
 }
 
-Result<void> Note::write(std::string_view text, bool expects_refusal) {
-  Result<bool> is_written = expects_refusal ? false : bucket_.write_note(name_, text);
+Result<void> Note::write(std::string_view text) {
+  const Result<bool> is_written = bucket_.write_note(name_, text);
   const bool is_refused = is_written && !*is_written;
   MutexLock lock(mutex_);
   refused_ = text;
   tries_left_ = is_refused ? overwrites_tried_max : 0;
   lock.unlock();
-  for (int tried = 0; is_written && !*is_written; ++tried) {
-    if (tried == note_names_tried_max) return fail(ErrorCode::unavailable, "no name is free for " + std::string(name_));
-    if (tried > 0 || !is_prepared_) {
-      if (const Result<std::string> found = read_newest(); !found) return fail(found.error());
-    }
-    const std::uint64_t number = newest_ + 1;
-    is_written = bucket_.create_note(numbered(number), text);
-    if (is_written) newest_ = number;
-  }
-  return is_written ? Result<void>() : fail(std::move(is_written.error()));
-}
-
-// Without a numbered note, the first name stays right, even if the archive is emptied.
-Result<void> Note::prepare_write() {
-  if (is_prepared_ && newest_ == 0) return {};
-  const Result<std::string> found = read_newest();
-  is_prepared_ = found.has_value();
-  return found ? Result<void>() : fail(found.error());
+  if (is_refused) return write_numbered(text);
+  return is_written ? Result<void>() : fail(is_written.error());
 }
 
 bool Note::try_again() {
@@ -63,29 +58,28 @@ bool Note::try_again() {
   return true;
 }
 
-std::string Note::numbered(std::uint64_t number) const { return std::string(name_) + "-" + std::to_string(number); }
-
-// The step doubles while it finds notes, but a single new one costs only one call. The search begins anew if the archive
-// was emptied.
-Result<std::string> Note::read_newest() {
-  std::uint64_t newest = newest_;
-  Result<std::string> text = newest == 0 ? std::string() : bucket_.read_note(numbered(newest));
-  if (!text) return text;
-  if (text->empty()) newest = 0;
-  const std::uint64_t known = newest;
-  for (std::uint64_t step = 1; step > 0;) {
-    Result<std::string> later = bucket_.read_note(numbered(newest + step));
-    if (!later) return later;
-    if (later->empty()) {
-      step /= 2;
-    } else {
-      text = std::move(later);
-      newest += step;
-      step = newest - known;
-    }
+Result<std::string> Note::read_numbered() {
+  if (listed_ == Listed::on_request && !is_list_requested_) {
+    Result<std::string> request = bucket_.read_note(list_request);
+    if (!request || request->empty()) return request;
+    is_list_requested_ = true;
   }
-  newest_ = newest;
-  return text;
+  return bucket_.first_note(prefix_);
+}
+
+// Two writers may choose the same number. Then one hides the other's text, as if it had overwritten that.
+Result<void> Note::write_numbered(std::string_view text) {
+  if (listed_ == Listed::on_request) {
+    if (const Result<bool> asked = bucket_.create_note(list_request, "1"); !asked) return fail(asked.error());
+  }
+  const Result<std::string> newest = bucket_.first_note(prefix_);
+  if (!newest) return fail(newest.error());
+  const auto number = parse_digits<std::uint64_t>(newest->substr(0, note_number_digits)).value_or(note_numbers_end);
+  std::string kept(text);
+  std::erase_if(kept, [](char c) { return c != '-' && (c < '0' || c > '9'); });
+  const std::string name = prefix_ + std::to_string(number - 1) + "-" + kept.substr(0, named_text_chars_max);
+  const Result<bool> is_created = bucket_.create_note(name, text);
+  return is_created ? Result<void>() : fail(is_created.error());
 }
 
 }  // namespace armazem::archive

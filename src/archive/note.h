@@ -1,7 +1,8 @@
 // A text that servers leave for each other in the archive. It needs no more of the storage than the objects do.
 //
-// It is written over its last text, where 0.5.0 looks for it. If the storage refuses that, the text is created under the
-// next free name: NAME-1, NAME-2, and so on. A reader gets both. The refusal may pass, so the writer goes on trying.
+// It is written over its last text, where 0.5.0 looks for it. If the storage refuses that, the text becomes part of a new
+// name, after a number that counts down. So one list finds the newest, however many there are. A reader gets both texts.
+// The refusal may pass, so the writer goes on trying.
 //
 // Thread rule: any thread, several at once.
 #pragma once
@@ -19,28 +20,28 @@ namespace armazem::archive {
 
 class Note {
  public:
-  // `bucket` and `name` must outlive it.
-  Note(Bucket& bucket, std::string_view name) noexcept : bucket_(bucket), name_(name) {}
+  // A list costs ten times a read. So a note that is read all day is listed only after a writer has asked for that.
+  enum class Listed : std::uint8_t { always, on_request };
+
+  // `bucket` must outlive it.
+  Note(Bucket& bucket, std::string_view name, Listed listed = Listed::always);
 
   // The result contains the text that was written last, and is empty if there is none.
   [[nodiscard]] Result<std::string> read();
-  [[nodiscard]] bool has_numbered_names() const noexcept { return newest_ > 0; }
-  // If it `expects_refusal`, it saves a call, and leaves the usual name to `try_again`.
-  [[nodiscard]] Result<void> write(std::string_view text, bool expects_refusal = false);
-  // Finds the next free name in advance, so that `write` needs no search. Once it was called, call it regularly.
-  [[nodiscard]] Result<void> prepare_write();
+  // A name keeps only the text's digits and hyphens.
+  [[nodiscard]] Result<void> write(std::string_view text);
   // Call it at each step. Returns true if the last text has only now reached the name that 0.5.0 reads.
   bool try_again();
 
  private:
-  [[nodiscard]] std::string numbered(std::uint64_t number) const;
-  // Sets `newest_`, and returns its text.
-  [[nodiscard]] Result<std::string> read_newest();
+  [[nodiscard]] Result<std::string> read_numbered();
+  [[nodiscard]] Result<void> write_numbered(std::string_view text);
 
   Bucket& bucket_;
-  const std::string_view name_;
-  std::atomic<std::uint64_t> newest_{0};  // The next search begins here.
-  std::atomic<bool> is_prepared_{false};
+  const std::string name_;
+  const std::string prefix_;  // All numbered names begin with it.
+  const Listed listed_;
+  std::atomic<bool> is_list_requested_{false};
   Mutex mutex_;
   std::optional<std::string> overwritten_ GUARDED_BY(mutex_);  // These two texts were read last.
   std::string created_ GUARDED_BY(mutex_);

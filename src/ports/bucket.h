@@ -50,6 +50,8 @@ class Bucket {
   virtual Result<bool> write_note(std::string_view name, std::string_view text) = 0;
   // It works wherever `create` does. Returns false, and changes nothing, if the name is taken.
   virtual Result<bool> create_note(std::string_view name, std::string_view text) = 0;
+  // Returns the rest of the lowest name of a note that begins with `prefix`, or an empty text if there is none.
+  virtual Result<std::string> first_note(std::string_view prefix) = 0;
   // Returns whether an earlier call has shown that the storage keeps versions of objects.
   [[nodiscard]] virtual bool keeps_versions() const noexcept { return false; }
   // Returns whether a mount can put other content in its place, without any call failing.

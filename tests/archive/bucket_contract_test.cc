@@ -80,6 +80,13 @@ TEST_P(BucketContract, ANoteChangesAndIsNoObject) {
   EXPECT_EQ(bucket_->first_after(0).value(), std::nullopt);
 }
 
+TEST_P(BucketContract, TheFirstNoteOfAPrefixIsFound) {
+  for (const char* const name : {"a-1", "c-1"}) ASSERT_TRUE(bucket_->create_note(name, "text").value());
+  EXPECT_EQ(bucket_->first_note("b-").value(), "");
+  for (const char* const name : {"b-9-x", "b-7-z", "b-8-y"}) ASSERT_TRUE(bucket_->create_note(name, "text").value());
+  EXPECT_EQ(bucket_->first_note("b-").value(), "7-z");
+}
+
 class SharedBucketContract : public BucketContract {};
 
 TEST_P(SharedBucketContract, ARaceHasOneWinner) {

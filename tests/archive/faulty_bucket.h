@@ -48,6 +48,9 @@ class FaultyBucket final : public Bucket {
   Result<bool> create_note(std::string_view name, std::string_view text) override {
     return attempt([&] { return mounted().create_note(name, text); });
   }
+  Result<std::string> first_note(std::string_view prefix) override {
+    return attempt([&] { return mounted().first_note(prefix); });
+  }
 
   MemoryBucket stored;
   std::function<bool()> fails = [] { return false; };  // A call may fail before or after its effect.

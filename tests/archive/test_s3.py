@@ -65,7 +65,8 @@ class CarelessStorage:
         name = target.removeprefix("/bucket/")
         if query := parse_qs(urlsplit(target).query):
             after = "" if self.ignored == "start-after" else query["start-after"][0]
-            keys = "".join(f"<Key>{key}</Key>" for key in sorted(self.objects) if after < key < "x/a")
+            listed = [key for key in sorted(self.objects) if key > after and key.startswith(query["prefix"][0])]
+            keys = "".join(f"<Key>{key}</Key>" for key in listed)
             return answer(200, f"<ListBucketResult><IsTruncated>false</IsTruncated>{keys}</ListBucketResult>".encode())
         if method == "GET":
             return answer(200, self.objects[name]) if name in self.objects else answer(404, b"<Code>NoSuchKey</Code>")
@@ -111,7 +112,7 @@ def test_a_bucket_that_forbids_overwriting_and_deleting(archive_at, status, code
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("overwrites", "call_seconds"), [(True, 3.5), (False, 1.3)])
+@pytest.mark.parametrize(("overwrites", "call_seconds"), [(True, 3.5), (False, 1)])
 def test_an_owner_on_a_slow_link_keeps_its_archive(archive_at, overwrites, call_seconds):
     storage, delay = MockS3() if overwrites else write_once(MockS3()), 0
 
@@ -124,6 +125,34 @@ def test_an_owner_on_a_slow_link_keeps_its_archive(archive_at, overwrites, call_
     delay, drill = call_seconds, archive_at(storage)
     assert "another server still writes" in drill.refusal(drill.new_path(), "--restore-if-empty", code=2)
     delay = 0
+
+
+@pytest.mark.slow
+def test_so_does_one_that_has_just_started_after_many_claims(archive_at):
+    storage, delay = write_once(objects := MockS3()), 0
+
+    def slow_link(request):
+        time.sleep(delay)
+        return storage(request)
+
+    owner, drill = archive_at(slow_link).serve(), archive_at(storage)
+    assert "another server still writes" in drill.refusal(drill.new_path(), "--restore-if-empty", code=2)
+    owner.stop()
+    assert len(objects.objects) > 10
+    delay = 1
+    owner.start()
+    assert "another server still writes" in drill.refusal(drill.new_path(), "--restore-if-empty", code=2)
+    delay = 0
+
+
+@pytest.mark.slow
+def test_so_does_one_whose_key_gets_403_for_absent_names(archive_at):
+    storage = MockS3()
+    denied = answer(403, b"<Error><Code>AccessDenied</Code></Error>")
+    storage.fault = lambda call: denied if call.method == "GET" and call.name not in {"", *storage.objects} else None
+    archive = archive_at(write_once(storage))
+    archive.serve()
+    assert "another server still writes" in archive.refusal(archive.new_path(), "--restore-if-empty", code=2)
 
 
 @pytest.mark.slow

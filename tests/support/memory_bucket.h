@@ -43,6 +43,10 @@ class MemoryBucket : public Bucket {
   Result<bool> create_note(std::string_view name, std::string_view text) override {
     return notes.emplace(name, text).second;
   }
+  Result<std::string> first_note(std::string_view prefix) override {
+    const auto found = notes.lower_bound(prefix);
+    return found != notes.end() && found->first.starts_with(prefix) ? found->first.substr(prefix.size()) : "";
+  }
 
   bool forbids_overwriting = false;
   std::map<std::uint64_t, std::string> objects;

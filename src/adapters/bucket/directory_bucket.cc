@@ -166,6 +166,15 @@ class DirectoryBucket final : public Bucket {
     return create_file(root_ / name, text, 0644);
   }
 
+  Result<std::string> first_note(std::string_view prefix) override {
+    std::error_code error;
+    for (const std::string& name : sorted_names(root_, error)) {
+      if (name.starts_with(prefix) && !name.contains(unfinished_mark)) return name.substr(prefix.size());
+    }
+    if (error) return file_error("list", root_, error.value());
+    return std::string();
+  }
+
  private:
   Result<std::optional<std::string>> read_file(const fs::path& path, std::size_t bytes_max) const {
     const io::FileDescriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));

@@ -151,6 +151,19 @@ class S3Bucket final : public Bucket {
     return put_if_absent(path_of(name), text, Pace::urgent);
   }
 
+  Result<std::string> first_note(std::string_view prefix) override {
+    const std::string start = query_value(options_.prefix + std::string(prefix));
+    const auto answer = client_.call({.method = "GET",
+                                      .target = "/?list-type=2&max-keys=1&prefix=" + start + "&start-after=" + start,
+                                      .pace = Pace::urgent});
+    const bool is_whole = answer && answer->status == 200 && answer->body.contains("</ListBucketResult>");
+    const std::string_view key = is_whole ? xml_text(answer->body, "Key") : "";
+    if (const std::size_t at = key.rfind(prefix); at != std::string_view::npos)
+      return std::string(key.substr(at + prefix.size()));
+    if (is_whole && xml_text(answer->body, "IsTruncated") == "false") return std::string();
+    return failure("list", path_of(prefix), answer);
+  }
+
   [[nodiscard]] bool keeps_versions() const noexcept override { return client_.has_seen_version(); }
   void cancel() noexcept override { client_.cancel(); }
 
