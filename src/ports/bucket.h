@@ -44,7 +44,7 @@ class Bucket {
   virtual Result<std::vector<Listed>> list(std::uint64_t after, std::size_t count_max) = 0;
   // Removes the object durably. An absent one is no error.
   virtual Result<void> remove(std::uint64_t number) = 0;
-  // The name of a note begins with a letter. An absent note reads as empty, and a written one must not be empty.
+  // The name of a note begins with a letter. Only an absent note reads as empty.
   virtual Result<std::string> read_note(std::string_view name) = 0;
   // Returns false, and changes nothing, if the storage refuses it. It may forbid every write that could replace something.
   virtual Result<bool> write_note(std::string_view name, std::string_view text) = 0;
@@ -66,6 +66,11 @@ class Bucket {
     return page->empty() ? std::nullopt : std::optional(page->front().number);
   }
 };
+
+// A note that was torn, or cannot be read, still shows that it exists.
+[[nodiscard]] inline std::string text_of_note(const std::optional<std::string>& stored) {
+  return stored && stored->empty() ? "?" : stored.value_or("");
+}
 
 inline constexpr std::uint64_t object_number_max = 99'999'999'999;
 inline constexpr std::size_t object_folder_chars = 8;

@@ -6,6 +6,7 @@ import signal
 import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
 from urllib.parse import parse_qs, urlsplit
 
@@ -13,7 +14,7 @@ import pytest
 
 from support.archives import ask, until_archived
 from support.minio import CREDENTIALS, KEY_ID, SECRET
-from support.mock_s3 import MockS3, answer
+from support.mock_s3 import MockS3, answer, error, listing
 from support.server import StartFailed, binary, child_environment
 from support.wait import until
 
@@ -145,11 +146,31 @@ def test_so_does_one_that_has_just_started_after_many_claims(archive_at):
     delay = 0
 
 
+def denies_absent_names(storage, call):
+    is_absent = call.method == "GET" and call.name not in {"", *storage.objects}
+    return error(403, "AccessDenied") if is_absent else None
+
+
+def tears_notes(storage, call):
+    if call.method == "PUT" and not call.is_object:
+        storage.objects[call.name] = b""
+
+
+def has_cold_notes(storage, call):
+    is_cold = call.method == "GET" and not call.is_object and call.name in storage.objects
+    return error(403, "InvalidObjectState") if is_cold else None
+
+
+def begins_lists_with_an_empty_page(_storage, call):
+    is_first_page = not call.name and "continuation-token" not in call.query
+    return listing({}, call.query["start-after"]) if is_first_page else None
+
+
 @pytest.mark.slow
-def test_so_does_one_whose_key_gets_403_for_absent_names(archive_at):
+@pytest.mark.parametrize("fault", [denies_absent_names, tears_notes, has_cold_notes, begins_lists_with_an_empty_page])
+def test_so_does_one_whose_storage_has_other_faults(archive_at, fault):
     storage = MockS3()
-    denied = answer(403, b"<Error><Code>AccessDenied</Code></Error>")
-    storage.fault = lambda call: denied if call.method == "GET" and call.name not in {"", *storage.objects} else None
+    storage.fault = partial(fault, storage)
     archive = archive_at(write_once(storage))
     archive.serve()
     assert "another server still writes" in archive.refusal(archive.new_path(), "--restore-if-empty", code=2)

@@ -153,7 +153,7 @@ class DirectoryBucket final : public Bucket {
     const io::FileDescriptor folder(::open(root_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
     const auto text = read_file(root_ / name, note_bytes_max);
     if (!text) return fail(text.error());
-    return text->value_or("");
+    return text_of_note(*text);
   }
 
   // The server must be able to read what a drill by root has written.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <atomic>
 #include <cctype>
+#include <functional>
 #include <utility>
 #include <vector>
 
@@ -99,28 +100,19 @@ class S3Bucket final : public Bucket {
   }
 
   Result<std::vector<Listed>> list(std::uint64_t after, std::size_t count_max) override {
-    const std::string& prefix = options_.prefix;
-    const std::string bounds =
-        "&prefix=" + query_value(prefix + "0") + "&start-after=" + query_value(prefix + object_name(after));
-    std::string query = "/?list-type=2&max-keys=" + std::to_string(count_max);
-    for (int page = 0; page < list_pages_max; ++page) {
-      // A list from the beginning crosses all delete markers.
-      const auto answer =
-          client_.call({.method = "GET", .target = query + bounds, .pace = after == 0 ? Pace::slow : Pace::usual});
-      if (!answer || answer->status != 200 || !answer->body.contains("</ListBucketResult>")) {
-        return failure("list", "/" + prefix, answer);
-      }
-      std::vector<Listed> objects = objects_in(answer->body, prefix);
-      if (std::ranges::any_of(objects, [after](const Listed& object) { return object.number <= after; })) {
-        return fail(ErrorCode::unavailable, "the storage ignores start-after in lists. Use other storage");
-      }
-      objects.resize(std::min(objects.size(), count_max));
-      if (!objects.empty() || xml_text(answer->body, "IsTruncated") == "false") return objects;
-      const std::string_view token = xml_text(answer->body, "NextContinuationToken");
-      const std::string next = "/?continuation-token=" + query_value(token) + "&list-type=2&max-keys=1000";
-      if (std::exchange(query, next) == next) break;
+    std::vector<Listed> objects;
+    // A list from the beginning crosses all delete markers.
+    const Result<void> listed = list_pages("0", object_name(after), count_max, after == 0 ? Pace::slow : Pace::usual,
+                                           [&](std::string_view page) {
+                                             objects = objects_in(page, options_.prefix);
+                                             return !objects.empty();
+                                           });
+    if (!listed) return fail(listed.error());
+    if (std::ranges::any_of(objects, [after](const Listed& object) { return object.number <= after; })) {
+      return fail(ErrorCode::unavailable, "the storage ignores start-after in lists. Use other storage");
     }
-    return fail(ErrorCode::unavailable, "the list of the archive does not end. Give it a prefix of its own");
+    objects.resize(std::min(objects.size(), count_max));
+    return objects;
   }
 
   Result<void> remove(std::uint64_t number) override {
@@ -133,9 +125,8 @@ class S3Bucket final : public Bucket {
 
   Result<std::string> read_note(std::string_view name) override {
     const auto text = get(path_of(name), note_bytes_max, Pace::urgent);
-    if (text) return text->value_or("");
-    // A note in cold storage is too old to matter.
-    return text.error().code == ErrorCode::data_damaged ? Result<std::string>("") : fail(text.error());
+    if (!text && text.error().code != ErrorCode::data_damaged) return fail(text.error());
+    return text_of_note(text ? *text : std::string());  // One in cold storage cannot be read.
   }
 
   // Each storage has its own error for that. If the key may not write at all, the next call says so.
@@ -152,16 +143,14 @@ class S3Bucket final : public Bucket {
   }
 
   Result<std::string> first_note(std::string_view prefix) override {
-    const std::string start = query_value(options_.prefix + std::string(prefix));
-    const auto answer = client_.call({.method = "GET",
-                                      .target = "/?list-type=2&max-keys=1&prefix=" + start + "&start-after=" + start,
-                                      .pace = Pace::urgent});
-    const bool is_whole = answer && answer->status == 200 && answer->body.contains("</ListBucketResult>");
-    const std::string_view key = is_whole ? xml_text(answer->body, "Key") : "";
-    if (const std::size_t at = key.rfind(prefix); at != std::string_view::npos)
-      return std::string(key.substr(at + prefix.size()));
-    if (is_whole && xml_text(answer->body, "IsTruncated") == "false") return std::string();
-    return failure("list", path_of(prefix), answer);
+    std::string rest;
+    const Result<void> listed = list_pages(prefix, prefix, 1, Pace::urgent, [&](std::string_view page) {
+      const std::string_view key = xml_text(page, "Key");
+      if (key.contains(prefix)) rest = key.substr(key.rfind(prefix) + prefix.size());
+      return !rest.empty();
+    });
+    if (!listed) return fail(listed.error());
+    return rest;
   }
 
   [[nodiscard]] bool keeps_versions() const noexcept override { return client_.has_seen_version(); }
@@ -170,6 +159,25 @@ class S3Bucket final : public Bucket {
  private:
   [[nodiscard]] std::string path_of(std::string_view name) const { return ("/" + options_.prefix).append(name); }
   [[nodiscard]] std::string path_of(std::uint64_t number) const { return path_of(object_name(number)); }
+
+  // Gives each page to `has_found`, until that returns true. Storage may send empty pages before the end.
+  Result<void> list_pages(std::string_view prefix, std::string_view after, std::size_t count_max, Pace pace,
+                          const std::function<bool(std::string_view)>& has_found) {
+    const std::string bounds =
+        "&prefix=" + query_value(path_of(prefix).substr(1)) + "&start-after=" + query_value(path_of(after).substr(1));
+    std::string query = "/?list-type=2&max-keys=" + std::to_string(count_max);
+    for (int page = 0; page < list_pages_max; ++page) {
+      const auto answer = client_.call({.method = "GET", .target = query + bounds, .pace = pace});
+      if (!answer || answer->status != 200 || !answer->body.contains("</ListBucketResult>")) {
+        return failure("list", "/" + options_.prefix, answer);
+      }
+      if (has_found(answer->body) || xml_text(answer->body, "IsTruncated") == "false") return {};
+      const std::string_view token = xml_text(answer->body, "NextContinuationToken");
+      const std::string next = "/?continuation-token=" + query_value(token) + "&list-type=2&max-keys=1000";
+      if (std::exchange(query, next) == next) break;
+    }
+    return fail(ErrorCode::unavailable, "the list of the archive does not end. Give it a prefix of its own");
+  }
 
   Result<std::optional<std::string>> get(const std::string& path, std::size_t bytes_max, Pace pace = Pace::usual) {
     const std::string range = bytes_max == whole ? "" : "Range: bytes=0-" + std::to_string(bytes_max - 1);
