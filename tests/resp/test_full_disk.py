@@ -434,6 +434,13 @@ def test_no_returning_job_is_lost(serve, connect_redis, free, count, size, secon
     assert connect_redis(server)("LLEN", "jobs") == 200
 
 
+KEYS = 30_000
+
+
+def random_pairs(fields):
+    return [word for field in fields for word in (field, os.urandom(20_000 // len(fields)))]
+
+
 def delete_and_set(key):
     return [("DEL", key), ("HSET", key, "field", os.urandom(20_000))]
 
@@ -442,18 +449,24 @@ def change_a_field_and_add_one(key):
     return [("HSET", key, "field", os.urandom(20_000), os.urandom(4), 1)]
 
 
+def remove_a_member(key):
+    return [("HDEL", key, random.randrange(40)), ("HDEL", (key + 1) % KEYS, random.randrange(40))]
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize("rewrite", [delete_and_set, change_a_field_and_add_one])
-def test_other_rewrites_leave_the_room_of_jobs_and_compactions(tmp_path, start_server, connect_redis, rewrite):
-    keys = 30_000
+@pytest.mark.parametrize(
+    ("rewrite", "fields"),
+    [(delete_and_set, ["field"]), (change_a_field_and_add_one, ["field"]), (remove_a_member, range(40))],
+)
+def test_other_rewrites_leave_the_room_of_jobs_and_compactions(tmp_path, start_server, connect_redis, rewrite, fields):
     with small_disk(tmp_path, 900 * 1024) as disk:
         server = start_server(*REDIS_PORT, data=disk.folder / "data", prefix=disk.enter)
         redis = connect_redis(server)
         redis.socket.settimeout(120)
         assert redis("RPUSH", "jobs", *[JOB] * 200) == 200
-        for first in range(0, keys, 50):
-            writes = [("HSET", key, "field", os.urandom(20_000)) for key in range(first, first + 50)]
-            assert redis.pipeline(writes) == [1] * 50
+        for first in range(0, KEYS, 50):
+            writes = [("HSET", key, *random_pairs(fields)) for key in range(first, first + 50)]
+            assert redis.pipeline(writes) == [len(fields)] * 50
         server.stop()  # A compaction would change the free space under the ballast.
         leave_free(disk, 125 * MiB)
         redis = connect_redis(server.start())
@@ -464,7 +477,7 @@ def test_other_rewrites_leave_the_room_of_jobs_and_compactions(tmp_path, start_s
             with RespConnection(server.redis_address) as client:
                 client.socket.settimeout(120)
                 while not stop.is_set():
-                    client.pipeline([write for key in random.sample(range(keys), 50) for write in rewrite(key)])
+                    client.pipeline([write for key in random.sample(range(KEYS), 50) for write in rewrite(key)])
 
         with ThreadPoolExecutor(2) as pool:
             floods = [pool.submit(flood) for _ in range(2)]
@@ -476,3 +489,17 @@ def test_other_rewrites_leave_the_room_of_jobs_and_compactions(tmp_path, start_s
             one.result()
         until(lambda: free_bytes(disk) > 40 * MiB, 60, "compactions have room")
         assert redis("BRPOP", "jobs", 30) == [b"jobs", JOB]
+
+
+@pytest.mark.slow
+def test_too_little_room_turns_no_data_into_old_versions(serve, disk, connect_redis):
+    server = serve()
+    redis = connect_redis(server)
+    with paused(server, redis):
+        pass
+    with (disk.seen / "ballast").open("ab") as ballast:
+        ballast.truncate(ballast.tell() - 36 * MiB)
+    assert redis("SET", "flag", 0) == "OK"
+    begun = time.monotonic()
+    assert [redis("SET", "flag", 1) for _ in range(100)] == ["OK"] * 100
+    assert time.monotonic() - begun < 30, "a write in the overdraft takes half a second"

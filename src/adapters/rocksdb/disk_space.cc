@@ -36,6 +36,12 @@ std::uint64_t backlog_bytes(const Engine& engine) {
   return bytes > RocksdbOptions().reserve_bytes ? bytes : 0;
 }
 
+// The change log has a bound of its own.
+std::uint64_t sum_of_families(const Engine& engine, const std::string& property) {
+  return engine.property(records_at, property) + engine.property(purge_at, property) +
+         engine.property(tombstones_at, property);
+}
+
 }  // namespace
 
 // All of level 0 is merged with the next level. Any other table is merged with those that it overlaps there.
@@ -56,16 +62,17 @@ void DiskSpace::measure(const Engine& engine) {
   flush_bytes_ = engine.memtable_bytes();
   const bool has_plenty = has_spare(plenty_bytes);
   if (!has_plenty) {
-    const std::uint64_t version = engine.property(records_at, rocksdb::DB::Properties::kCurrentSuperVersionNumber);
+    const std::uint64_t version = sum_of_families(engine, rocksdb::DB::Properties::kCurrentSuperVersionNumber);
     if (std::exchange(measured_version_, version) != version) {
       compaction_bytes_ = backlog_bytes(engine);
-      table_bytes_ = engine.property(records_at, rocksdb::DB::Properties::kLiveSstFilesSize);
+      table_bytes_ = sum_of_families(engine, rocksdb::DB::Properties::kLiveSstFilesSize);
     }
   }
   const std::uint64_t size = table_bytes_ + flush_bytes_;
-  smallest_size_ =
-      !has_plenty && is_full() ? std::optional(std::min(size, smallest_size_.value_or(size))) : std::nullopt;
-  grown_bytes_ = size - smallest_size_.value_or(size);
+  // Room that the operator has made meanwhile pays for earlier growth.
+  const std::uint64_t used = has_plenty ? 0 : std::min(used_reserve_bytes(), size);
+  base_size_ = used > 0 ? std::optional(std::clamp(base_size_.value_or(size), size - used, size)) : std::nullopt;
+  grown_bytes_ = size - base_size_.value_or(size);
 }
 
 std::uint64_t DiskSpace::free_bytes() const {

@@ -41,7 +41,8 @@ class DiskSpace {
   [[nodiscard]] bool has_spare(std::uint64_t bytes) const;
   [[nodiscard]] bool is_full() const { return !has_spare(0); }
   [[nodiscard]] std::uint64_t used_reserve_bytes() const;
-  // Returns by how much the tables and write buffers have grown since the disk became full. That includes old versions.
+  // Returns by how much the tables and write buffers have grown since the disk became full, with old versions and tombstones.
+  // It is never more than the part of the reserve that is in use.
   [[nodiscard]] std::uint64_t grown_bytes() const noexcept { return grown_bytes_; }
   // Returns whether this much can be written, with the reserve, and the write buffers can still be flushed.
   [[nodiscard]] bool has_room_for(std::uint64_t bytes) const;
@@ -60,7 +61,7 @@ class DiskSpace {
   std::atomic<std::uint64_t> compaction_bytes_{0};
   std::atomic<std::uint64_t> grown_bytes_{0};
   std::uint64_t table_bytes_ = 0;
-  std::optional<std::uint64_t> smallest_size_;  // It is set while the disk is full.
+  std::optional<std::uint64_t> base_size_;  // It is set while the disk is full.
   std::uint64_t measured_version_ = 0;  // RocksDB counts it up when its tables change.
 };
 

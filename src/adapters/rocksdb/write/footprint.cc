@@ -16,7 +16,6 @@ void Footprint::add_key(const std::optional<ValueOutline>& before, const std::op
     shrinks_sorted_set_ = shrinks_sorted_set_ || before->shape == Shape::sorted_set;
     deletes_hash_ = deletes_hash_ || (before->shape == Shape::hash && !after);
   }
-  only_removes_ = only_removes_ && (!after || (after->shape != Shape::string && after->members < old_members));
   if (!after) return;
   const bool has_more = after->members > old_members;
   const bool is_set = after->shape == Shape::string && !after->is_edit;
@@ -30,7 +29,7 @@ void Footprint::add_key(const std::optional<ValueOutline>& before, const std::op
 
 Footprint Footprint::with_old_versions() const noexcept {
   Footprint whole = *this;
-  if (!only_removes_) whole.growth_ = written_bytes_;
+  whole.growth_ = written_bytes_;
   return whole;
 }
 

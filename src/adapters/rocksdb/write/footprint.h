@@ -35,7 +35,7 @@ class Footprint {
 
   [[nodiscard]] Kind kind() const noexcept;
   [[nodiscard]] std::int64_t growth() const noexcept { return growth_; }
-  // Returns the footprint of the same change if what it replaces keeps its space. That of a pure removal stays as it is.
+  // Returns the footprint of the same change if what it replaces keeps its space.
   [[nodiscard]] Footprint with_old_versions() const noexcept;
   // Returns true if it adds to a list or a sorted set, or changes a hash. So it accounts for what it pops.
   [[nodiscard]] bool keeps_track() const noexcept { return enters_queue_ || changes_hash_ || deletes_hash_; }
@@ -46,7 +46,6 @@ class Footprint {
   std::int64_t written_bytes_ = 0;
   bool has_keys_ = false;
   bool removes_ = false;
-  bool only_removes_ = true;
   bool shrinks_sorted_set_ = false;
   bool enters_queue_ = false;
   bool pushes_ = false;

@@ -11,7 +11,7 @@
 // room are left, and that would not last five minutes at the writers' pace. Refused writes count for the pace.
 //
 // Old versions. What a write replaces or deletes stays on the disk until a compaction. If that takes more than an eighth
-// of the reserve, the excess counts as added data, and a write counts with all that it writes, unless it only removes.
+// of the reserve, the excess counts as added data, and a write counts with all that it writes. Only a DEL writes nothing.
 // It must then also leave a margin in proportion to what it replaces, so large rewrites stop before small ones.
 //
 // A full room is three sixteenths of the reserve, or a fifth of what the disk can really take. The overdraft is 8/3 of it.
@@ -50,8 +50,10 @@ class ReserveRules {
   // Freed bytes repay the shares first, because workers need those.
   void charge(std::int64_t growth, Admission admission = Admission::admitted) noexcept;
   [[nodiscard]] bool is_paused(MonotonicTime now) const noexcept { return now < paused_until_ || is_used_up(); }
-  // Takings then pause even without producers.
-  [[nodiscard]] bool is_used_up() const noexcept { return next_room() < full_room_ / 6; }
+  // Takings then pause even without producers. Deletes leave tombstones, and no share limits them.
+  [[nodiscard]] bool is_used_up() const noexcept {
+    return next_room() < full_room_ / 6 || sums.old_in_shares > reserve_ / 2;
+  }
 
   // Call it also while the disk is not full.
   void note_pop(MonotonicTime now) noexcept { open_until_ = now + job_time_max; }
