@@ -1,5 +1,6 @@
 """RabbitMQ: three nodes for quorum queues, and their Erlang port mapper (epmd)."""
 import base64
+import contextlib
 import hashlib
 import http.client
 import json
@@ -22,6 +23,8 @@ VHOST = "armazem"
 HEAL_SECONDS = 20
 # A boot can hang for ever in Erlang's global:sync. RabbitMQ 3.10 notices that, but Erlang 25 only logs its remedy.
 HUNG_BOOT = "handle_info({nodeup,"
+STOPPED_QUEUES = ("[Name || Queue <- rabbit_amqqueue:list_local_quorum_queues(), {Name, _} <- [amqqueue:get_pid(Queue)], "
+                  "whereis(Name) =:= undefined].")
 
 
 def schedulers():
@@ -243,7 +246,33 @@ class RabbitMQ(Component):
         except (OSError, ValueError, http.client.HTTPException) as error:
             return f"management API on port {self.management}: {error}"
         missing = [peer.name for peer in self.tier.nodes if peer.node not in seen and peer.takes_part()]
-        return f"does not see {', '.join(missing)} running" if missing else None
+        if missing:
+            return f"does not see {', '.join(missing)} running"
+        return "its log of the queues is not running, as after a full disk" if self.has_lost_its_log() else None
+
+    def has_lost_its_log(self):
+        """The management API is cheap to ask, but its figures may be old. So rabbitmqctl confirms what they suggest."""
+        try:
+            queues = self.api("GET", f"/queues/{VHOST}?columns=name,members,online")
+            suspect = any(self.node in queue.get("members", []) and self.node not in queue.get("online", []) for queue in queues)
+            if queues and not suspect and (data_versions.series_of_programs(self.tier.programs()) or (4,)) < (4,):
+                # A queue's figures stand still if this node was its leader. RabbitMQ 4 counts no open files.
+                nodes = self.api("GET", "/nodes?columns=name,ra_open_file_metrics")
+                suspect = any(node["name"] == self.node and (node.get("ra_open_file_metrics") or {}).get("ra_log_wal") == 0
+                              for node in nodes)
+            return suspect and self.control("eval", "whereis(ra_log_wal).").strip() == "undefined"
+        except (OSError, ValueError, RuntimeError, http.client.HTTPException, subprocess.TimeoutExpired):
+            return False  # another node hangs
+
+    def has_stopped_queues(self) -> bool:
+        """A start restarts such a node once. It is no `problem`, because a restart does not repair a damaged queue, and the
+        other tiers must start all the same. The management API is cheap to ask, but does not say whose member is missing."""
+        with contextlib.suppress(OSError, ValueError, http.client.HTTPException):
+            self.api("GET", "/health/checks/node-is-quorum-critical")
+            return False
+        with contextlib.suppress(RuntimeError, subprocess.TimeoutExpired):
+            return not self.answers() and self.control("eval", STOPPED_QUEUES).strip() != "[]"
+        return False
 
     def count_seen(self):
         """0 if this node cannot tell."""
@@ -296,20 +325,22 @@ class RabbitMQTier(Tier):
         return [batch for batch in [[self.epmd] if self.epmd in stopped else [], *batches] if batch]
 
     def form(self):
-        """Nodes find each other automatically, with one exception. A node that was silent for long (paused, or on a
-        sleeping machine) considers the others lost and does not return for minutes. A restart repairs that. The others
-        have the majority, and with it every confirmed message."""
+        """Nodes find each other automatically, with two exceptions. A node that was silent for long (paused, or on a
+        sleeping machine) considers the others lost and does not return for minutes. A node whose disk was full runs on
+        without its queues, or without its users. A restart repairs both. The others have the majority, and with
+        it every confirmed message."""
         self.disks.remember()
         nodes = [node for node in self.nodes if node.takes_part()]
         for node in nodes:
             if node.disk.is_returning():
                 node.wait(node.problem)
         try:
-            until(lambda: not any(node.problem() for node in nodes), HEAL_SECONDS, "RabbitMQ's nodes to see each other")
+            until(lambda: not any(node.problem() or node.has_stopped_queues() for node in nodes), HEAL_SECONDS, "RabbitMQ to heal")
         except TimedOut:
             seen = {node: node.count_seen() for node in nodes}
             has_majority = sum(count > NODES // 2 for count in seen.values()) > NODES // 2
-            outsiders = [node for node in nodes if seen[node] <= NODES // 2 and (seen[node] or has_majority)]
+            outsiders = [node for node in nodes
+                         if (seen[node] <= NODES // 2 and (seen[node] or has_majority)) or node.has_stopped_queues()]
             for node in outsiders:
                 node.stop(say=lambda text: None)
             for node in outsiders:

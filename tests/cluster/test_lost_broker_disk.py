@@ -92,6 +92,29 @@ def test_every_write_arrives(cluster, client, turn):
     print(f"RabbitMQ {version}: 3 disks lost; {len(queued)} queued writes and {len(meanwhile)} others arrived")
 
 
+def test_a_node_whose_queues_have_stopped_is_noticed_and_restarted(cluster, client):
+    """A full disk ends the process that writes the queues' log, and RabbitMQ does not start it again."""
+    node = cluster.components["rabbitmq-2"]
+    queued = enqueue(client)
+    node.control("eval", "supervisor:terminate_child(ra_systems_sup, quorum_queues).")
+    until(lambda: "is not running" in (node.problem() or ""), 60, "the stopped queues to be noticed", every=0.5)
+    cluster.start("rabbitmq")
+    assert node.problem() is None
+    assert_arrive(cluster, client, queued)
+
+
+@pytest.mark.parametrize("count", [1, 3])
+def test_a_start_restarts_the_nodes_on_which_one_queue_has_stopped(cluster, client, count):
+    """After a disk was full only briefly, the log goes on, but RabbitMQ has given up the queue's member."""
+    nodes = cluster.tiers["rabbitmq"].nodes
+    queued, before = enqueue(client), [node.daemon.running() for node in nodes]
+    for node in nodes[:count]:
+        node.control("eval", "ra:stop_server(quorum_queues, {'armazem_store-events.0', node()}).")
+    cluster.start("rabbitmq")
+    assert [node for node in nodes if node.daemon.running() not in before] == nodes[:count]
+    assert_arrive(cluster, client, queued)
+
+
 def test_the_node_that_stopped_last_is_lost_while_all_are_stopped(cluster, client):
     first = cluster.components["rabbitmq-1"]
     queued = enqueue(client)

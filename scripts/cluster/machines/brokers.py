@@ -14,7 +14,7 @@ from cluster.machines.peers import Peers, placed
 from cluster.machines.reloading import POLL_SECONDS
 from cluster.machines.settings import MachineSettings
 from cluster.rabbitmq import HEAL_SECONDS, NODES, VHOST, Epmd, RabbitMQ, RabbitMQTier
-from cluster.waiting import TimedOut, until_well
+from cluster.waiting import TimedOut, until, until_well
 
 PORT_MAPPER = Path(__file__).with_name("port_mapper.py")
 
@@ -109,16 +109,17 @@ class Brokers(RabbitMQTier):
             yield [self.own]
 
     def form(self) -> None:
-        """Restarts this machine's node if the two others have gone on without it."""
+        """Restarts this machine's node if the two others have gone on without it, or if its disk was full."""
         own = self.own
         if not own.running():
             return
         if own.disk.is_returning():
             own.wait(own.problem)
         try:
-            until_well(own.problem, HEAL_SECONDS, POLL_SECONDS)
+            until(lambda: not (own.problem() or own.has_stopped_queues()), HEAL_SECONDS, "a repair", every=POLL_SECONDS)
         except TimedOut:
-            if own.count_seen() <= NODES // 2 and any(node.count_seen() > NODES // 2 for node in self.others):
+            left_out = own.count_seen() <= NODES // 2 and any(node.count_seen() > NODES // 2 for node in self.others)
+            if left_out or own.has_stopped_queues():
                 own.stop(say=lambda text: None)
                 own.launch()
                 own.wait(own.answers)
