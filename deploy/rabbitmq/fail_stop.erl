@@ -1,4 +1,4 @@
-%% Ends RabbitMQ at once, as kill -9 would, when an operation on its data fails with ENOSPC, EDQUOT or EIO.
+%% Ends RabbitMQ at once, as kill -9 would, when an operation on its data fails with ENOSPC, EDQUOT, EIO or EROFS.
 %%
 %% Ra, the Raft library of quorum queues, ignores a failed write of a segment and then deletes its write-ahead log, with
 %% confirmed messages. Here the failed call never returns, so that log stays, and the next start recovers from it.
@@ -21,7 +21,7 @@ install() ->
 
 %% The proxies pass each result through this function. With a text, halt/1 prints it to standard error and flushes
 %% nothing. The variable prevents a crash dump.
-checked(Function, {error, Reason}) when Reason =:= enospc; Reason =:= edquot; Reason =:= eio ->
+checked(Function, {error, Reason}) when Reason =:= enospc; Reason =:= edquot; Reason =:= eio; Reason =:= erofs ->
     os:putenv("ERL_CRASH_DUMP_SECONDS", "0"),
     halt("RabbitMQ ends to keep its queues intact: " ++ atom_to_list(Function) ++ " failed with " ++ atom_to_list(Reason) ++
          ". Make room on its disk, or repair it.");

@@ -172,6 +172,7 @@ class RabbitMQ(Component):
             **erlang_environment(self.settings),
             "PATH": erlang_path(programs),
             "RUNNING_UNDER_SYSTEMD": "1",  # the start script execs the Erlang VM, so that its pid is the daemon's
+            "FAIL_STOP": str(self.home / "fail_stop.erl"),  # A process without it counts as outdated.
             "RABBITMQ_CONF_ENV_FILE": "/dev/null",
             "RABBITMQ_NODENAME": self.node,
             "RABBITMQ_CONFIG_FILE": str(self.home / "rabbitmq.conf"),
