@@ -42,13 +42,13 @@ Archiver::Archiver(Parts parts, ArchiveSource& source, const Options& options, c
       auditor_(*parts_.bucket, outbox_, time) {}
 
 Result<void> Archiver::start(bool was_replaced) {
+  const std::uint64_t inherited = outbox_.state().newest.number;
   if (Result<void> begun = packer_.begin(); !begun) return begun;
   for (bool must_reach = was_replaced || outbox_.state().sent.number == 0; must_reach;) {
     const Result<bool> sent = sender_.step();
     const bool is_in_doubt = !sent && !means_replaced(sent.error()) && sender_.role() == ClaimAnswerer::Role::stranger;
     if (is_in_doubt) break;
     if (!sent) return fail(sent.error());
-    has_uploaded_ = *sent;
     must_reach = !sender_.is_owner();
     if (must_reach) wait(MonotonicClock::now() + Claim::step_interval);
   }
@@ -58,22 +58,23 @@ Result<void> Archiver::start(bool was_replaced) {
   for (int i = 0; i < answers_at_once; ++i) spawn("archive-answer", &Archiver::answer_claims);
   spawn("archive-audit", &Archiver::audit);
   spawn("archive-prune", &Archiver::prune_regularly);
-  await_first_upload();
+  await_first_upload(inherited);
   sender_.note_serving();
   return {};
 }
 
-// Only an upload proves that no rival has won. But an archive that is down or hangs must not keep the store from serving.
-void Archiver::await_first_upload() {
+// Only the upload of a new object proves that no rival has won, because a copy of the directory can send the `inherited`
+// ones, too. But an archive that is down or hangs must not keep the store from serving.
+void Archiver::await_first_upload(std::uint64_t inherited) {
   const MonotonicTime begun = MonotonicClock::now();
-  const auto is_settled = [this] {
+  const auto is_settled = [this, inherited] {
     const bool has_nothing_to_send = sender_.is_owner() && has_packed_ && outbox_.state().waiting() == 0;
-    return has_uploaded_ || has_nothing_to_send || (!is_sending_ && !sender_.has_claimed());
+    return outbox_.state().sent.number > inherited || has_nothing_to_send || (!is_sending_ && !sender_.has_claimed());
   };
   const auto needs_no_claim = [this] { return sender_.is_owner() && !sender_.has_claimed(); };
   wait(begun + first_check_wait, is_settled);
   if (sender_.has_reached()) wait(begun + decision_wait, [&] { return is_settled() || needs_no_claim(); });
-  if (!is_settled() && !sender_.is_owner()) {
+  if (!is_settled()) {
     log::warn("the archive has not answered yet, or its owner is not certain; the server serves meanwhile");
   }
 }
@@ -174,7 +175,6 @@ void Archiver::send() {
       has_caught_up = true;
       parts_.note_unsent(false);
     }
-    if (sent && *sent) has_uploaded_ = true;
     is_sending_ = sent.has_value();
     note(sending, error_of(sent));
     wait(MonotonicClock::now() + (sent && !sender_.is_owner() ? Claim::step_interval : retry_pause),

@@ -64,7 +64,7 @@ class Archiver final : public SecondCopy {
   void answer_claims();
   void audit();
   void prune_regularly();
-  void await_first_upload();
+  void await_first_upload(std::uint64_t inherited);
   // Returns whether the archive has all writes.
   bool send_rest(MonotonicTime until);
   void spawn(const char* name, void (Archiver::*work)());
@@ -89,7 +89,6 @@ class Archiver final : public SecondCopy {
   std::array<std::optional<Failure>, jobs> failures_ GUARDED_BY(mutex_);
   std::array<MonotonicTime, jobs> next_log_ GUARDED_BY(mutex_) = {};
   // These are atomic for the conditions of `wait`. After a change, lock the mutex and wake the threads.
-  std::atomic<bool> has_uploaded_{false};
   std::atomic<bool> has_packed_{false};
   std::atomic<bool> has_audited_last_{false};
   std::atomic<bool> is_sending_{true};

@@ -177,13 +177,13 @@ def test_so_does_one_whose_storage_has_other_faults(archive_at, fault):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("overwrites", "call_seconds"), [(True, 0.6), (False, 0.3)])
-def test_only_one_of_two_copies_on_a_slow_link_serves(archive_at, overwrites, call_seconds):
-    storage, delay = MockS3() if overwrites else write_once(MockS3()), 0
+@pytest.mark.parametrize(("overwrites", "call_seconds", "unsent"), [(True, 0.6, 0), (False, 0.3, 0), (True, 0.2, 1)])
+def test_only_one_of_two_copies_on_a_slow_link_serves(archive_at, overwrites, call_seconds, unsent):
+    storage, delay, is_down = MockS3() if overwrites else write_once(MockS3()), 0, False
 
     def slow_link(request):
         time.sleep(delay)
-        return storage(request)
+        return answer(403) if is_down else storage(request)
 
     def serves(data):
         try:
@@ -195,7 +195,11 @@ def test_only_one_of_two_copies_on_a_slow_link_serves(archive_at, overwrites, ca
     archive = archive_at(slow_link)
     ask(crashed := archive.serve(), "SET", "key", "value")
     until_archived(crashed)
+    is_down, outbox = True, Path(crashed.data, "outbox")
+    files = len(list(outbox.iterdir())) + unsent
+    until(lambda: len(list(outbox.iterdir())) >= files or not ask(crashed, "INCR", "count"), 60, "unsent objects")
     crashed.kill()
+    is_down = False
     delay, copies = call_seconds, [shutil.copytree(crashed.data, archive.new_path()) for _ in range(2)]
     with ThreadPoolExecutor() as pool:
         assert sorted(pool.map(serves, copies)) == [False, True]
