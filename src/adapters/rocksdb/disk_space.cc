@@ -36,12 +36,6 @@ std::uint64_t backlog_bytes(const Engine& engine) {
   return bytes > RocksdbOptions().reserve_bytes ? bytes : 0;
 }
 
-// The change log has a bound of its own.
-std::uint64_t sum_of_families(const Engine& engine, const std::string& property) {
-  return engine.property(records_at, property) + engine.property(purge_at, property) +
-         engine.property(tombstones_at, property);
-}
-
 }  // namespace
 
 // All of level 0 is merged with the next level. Any other table is merged with those that it overlaps there.
@@ -62,10 +56,10 @@ void DiskSpace::measure(const Engine& engine) {
   flush_bytes_ = engine.memtable_bytes();
   const bool has_plenty = has_spare(plenty_bytes);
   if (!has_plenty) {
-    const std::uint64_t version = sum_of_families(engine, rocksdb::DB::Properties::kCurrentSuperVersionNumber);
+    const std::uint64_t version = engine.property(records_at, rocksdb::DB::Properties::kCurrentSuperVersionNumber);
     if (std::exchange(measured_version_, version) != version) {
       compaction_bytes_ = backlog_bytes(engine);
-      table_bytes_ = sum_of_families(engine, rocksdb::DB::Properties::kLiveSstFilesSize);
+      table_bytes_ = engine.property(records_at, rocksdb::DB::Properties::kLiveSstFilesSize);
     }
   }
   const std::uint64_t size = table_bytes_ + flush_bytes_;

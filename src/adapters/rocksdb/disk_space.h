@@ -41,8 +41,8 @@ class DiskSpace {
   [[nodiscard]] bool has_spare(std::uint64_t bytes) const;
   [[nodiscard]] bool is_full() const { return !has_spare(0); }
   [[nodiscard]] std::uint64_t used_reserve_bytes() const;
-  // Returns by how much the tables and write buffers have grown since the disk became full, with old versions and tombstones.
-  // It is never more than the part of the reserve that is in use.
+  // Returns by how much the tables of records and the write buffers have grown since the disk became full. That includes old
+  // versions, but no tombstones, which outlast compactions. It is never more than the part of the reserve that is in use.
   [[nodiscard]] std::uint64_t grown_bytes() const noexcept { return grown_bytes_; }
   // Returns whether this much can be written, with the reserve, and the write buffers can still be flushed.
   [[nodiscard]] bool has_room_for(std::uint64_t bytes) const;

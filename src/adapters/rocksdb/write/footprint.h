@@ -39,6 +39,7 @@ class Footprint {
   [[nodiscard]] Footprint with_old_versions() const noexcept;
   // Returns true if it adds to a list or a sorted set, or changes a hash. So it accounts for what it pops.
   [[nodiscard]] bool keeps_track() const noexcept { return enters_queue_ || changes_hash_ || deletes_hash_; }
+  [[nodiscard]] bool has_keys() const noexcept { return has_keys_; }
   [[nodiscard]] bool shrinks_sorted_set() const noexcept { return shrinks_sorted_set_; }
 
  private:

@@ -42,8 +42,9 @@ ReserveRules::Admission ReserveRules::judge(const Footprint& footprint, const Re
   if (growth <= 0) return Admission::admitted;
   const std::int64_t margin = std::min(margin_per_replaced_byte * (growth - footprint.growth()), full_room_ / 8);
   const Footprint::Kind kind = whole.kind();
-  if (kind != Footprint::Kind::push && used_shares() + growth + margin <= share_of(kind, claim.sender))
-    return Admission::admitted;
+  // A worker cannot start without its scripts, and storing one has no overdraft. So old versions must not prevent that.
+  const std::int64_t used = footprint.has_keys() ? used_shares() + margin : sums.shares;
+  if (kind != Footprint::Kind::push && used + growth <= share_of(kind, claim.sender)) return Admission::admitted;
   if (claim.sender == Sender::other) return Admission::refused;
   const auto jobs_out_bytes = static_cast<std::int64_t>(claim.jobs_out_bytes);
   // What adds no data needs the overdraft only until the next compaction, so it needs no pop.

@@ -50,10 +50,8 @@ class ReserveRules {
   // Freed bytes repay the shares first, because workers need those.
   void charge(std::int64_t growth, Admission admission = Admission::admitted) noexcept;
   [[nodiscard]] bool is_paused(MonotonicTime now) const noexcept { return now < paused_until_ || is_used_up(); }
-  // Takings then pause even without producers. Deletes leave tombstones, and no share limits them.
-  [[nodiscard]] bool is_used_up() const noexcept {
-    return next_room() < full_room_ / 6 || sums.old_in_shares > reserve_ / 2;
-  }
+  // Takings then pause even without producers.
+  [[nodiscard]] bool is_used_up() const noexcept { return next_room() < full_room_ / 6; }
 
   // Call it also while the disk is not full.
   void note_pop(MonotonicTime now) noexcept { open_until_ = now + job_time_max; }

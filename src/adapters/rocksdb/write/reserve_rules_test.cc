@@ -132,12 +132,12 @@ TEST_F(FullDisk, DeletedBytesPayForNothingWhileTheyKeepTheirSpace) {
   EXPECT_EQ(write(footprint({{std::nullopt, ValueOutline()}}, 1'000)), Admission::refused);
 }
 
-TEST_F(FullDisk, OldVersionsStopRemovalsThatRewritePagesButNoDelete) {
+TEST_F(FullDisk, OldVersionsStopRemovalsThatRewritePagesButNoDeleteAndNoNewScript) {
   rules_.note_disk(30'000, 4'001);
   EXPECT_EQ(count_admitted(footprint({members(Shape::hash, 5, 4)}, 900, 1'000)), 4 + 5);
   rules_.note_disk(30'000, 30'000);
   EXPECT_EQ(count_admitted(footprint({members(Shape::hash, 5, 0)}, 0, 1'000)), 1'000);
-  EXPECT_FALSE(takes());
+  EXPECT_EQ(write(footprint({}), {Sender::other}), Admission::admitted);
 }
 
 TEST_F(FullDisk, APopOpensTheOverdraftForFiveMinutes) {
