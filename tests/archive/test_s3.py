@@ -177,13 +177,13 @@ def test_so_does_one_whose_storage_has_other_faults(archive_at, fault):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("overwrites", "call_seconds", "unsent"), [(True, 0.6, 0), (False, 0.3, 0), (True, 0.2, 1)])
-def test_only_one_of_two_copies_on_a_slow_link_serves(archive_at, overwrites, call_seconds, unsent):
-    storage, delay, is_down = MockS3() if overwrites else write_once(MockS3()), 0, False
+@pytest.mark.parametrize(("overwrites", "call_seconds"), [(True, 0.6), (False, 0.3)])
+def test_only_one_of_two_copies_on_a_slow_link_serves(archive_at, overwrites, call_seconds):
+    storage, delay = MockS3() if overwrites else write_once(MockS3()), 0
 
     def slow_link(request):
         time.sleep(delay)
-        return answer(403) if is_down else storage(request)
+        return storage(request)
 
     def serves(data):
         try:
@@ -195,14 +195,30 @@ def test_only_one_of_two_copies_on_a_slow_link_serves(archive_at, overwrites, ca
     archive = archive_at(slow_link)
     ask(crashed := archive.serve(), "SET", "key", "value")
     until_archived(crashed)
-    is_down, outbox = True, Path(crashed.data, "outbox")
-    files = len(list(outbox.iterdir())) + unsent
-    until(lambda: len(list(outbox.iterdir())) >= files or not ask(crashed, "INCR", "count"), 60, "unsent objects")
     crashed.kill()
-    is_down = False
     delay, copies = call_seconds, [shutil.copytree(crashed.data, archive.new_path()) for _ in range(2)]
     with ThreadPoolExecutor() as pool:
         assert sorted(pool.map(serves, copies)) == [False, True]
+    delay = 0
+
+
+@pytest.mark.slow
+def test_a_moved_directory_serves_only_when_no_copy_of_it_can_go_on(archive_at):
+    storage, delay, is_down = MockS3(), 0, False
+
+    def link(request):
+        time.sleep(delay)
+        return answer(403) if is_down else storage(request)
+
+    archive = archive_at(link)
+    until_archived(crashed := archive.serve())
+    is_down, outbox = True, Path(crashed.data, "outbox", "00000000")
+    until(lambda: ask(crashed, "INCR", "count") and len(list(outbox.glob("????"))) > 3, 60, "unsent objects")
+    crashed.kill()
+    inherited = max(int(file.name) for file in outbox.glob("????"))
+    delay, is_down = 0.2, False
+    archive.serve(data=shutil.copytree(crashed.data, archive.new_path()))
+    assert f"x/00000000/{inherited + 1:04}" in storage.objects
     delay = 0
 
 
