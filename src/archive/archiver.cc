@@ -68,8 +68,7 @@ Result<void> Archiver::start(bool was_replaced) {
 void Archiver::await_first_upload(std::uint64_t inherited) {
   const MonotonicTime begun = MonotonicClock::now();
   const auto is_settled = [this, inherited] {
-    const bool has_nothing_to_send = sender_.is_owner() && has_packed_ && outbox_.state().waiting() == 0;
-    return outbox_.state().sent.number > inherited || has_nothing_to_send || (!is_sending_ && !sender_.has_claimed());
+    return outbox_.state().sent.number > inherited || (!is_sending_ && !sender_.has_claimed());
   };
   const auto needs_no_claim = [this] { return sender_.is_owner() && !sender_.has_claimed(); };
   wait(begun + first_check_wait, is_settled);
@@ -146,7 +145,6 @@ void Archiver::pack() {
     const bool was_closing = is_closing_;
     if (was_closing) packer_.close();
     const Result<Packer::Next> next = packer_.step();
-    has_packed_ = true;
     note(packing, next ? packer_.pass_trouble() : next.error());
     if (next && *next == Packer::Next::at_once) continue;
     const bool has_slices = next && *next == Packer::Next::when_not_busy;

@@ -89,7 +89,6 @@ class Archiver final : public SecondCopy {
   std::array<std::optional<Failure>, jobs> failures_ GUARDED_BY(mutex_);
   std::array<MonotonicTime, jobs> next_log_ GUARDED_BY(mutex_) = {};
   // These are atomic for the conditions of `wait`. After a change, lock the mutex and wake the threads.
-  std::atomic<bool> has_packed_{false};
   std::atomic<bool> has_audited_last_{false};
   std::atomic<bool> is_sending_{true};
   std::atomic<bool> is_closing_{false};

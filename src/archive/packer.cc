@@ -72,7 +72,7 @@ Result<Packer::Next> Packer::step() {
   }
 
   if (has_added_ && state.newest.occasion == Occasion::stop) return Next::after_interval;
-  if (has_room && may_postpone(state)) return Next::after_interval;
+  if (has_added_ && has_room && may_postpone(state)) return Next::after_interval;
 
   const bool may_stop =
       closed_at_age_ms_ && state.newest.restore_from != 0 && state.covered_age_ms() > *closed_at_age_ms_;

@@ -203,7 +203,8 @@ def test_only_one_of_two_copies_on_a_slow_link_serves(archive_at, overwrites, ca
 
 
 @pytest.mark.slow
-def test_a_moved_directory_serves_only_when_no_copy_of_it_can_go_on(archive_at):
+@pytest.mark.parametrize("idle_restarts", [0, 2])
+def test_a_moved_directory_serves_only_when_no_copy_of_it_can_go_on(archive_at, idle_restarts):
     storage, delay, is_down = MockS3(), 0, False
 
     def link(request):
@@ -214,9 +215,12 @@ def test_a_moved_directory_serves_only_when_no_copy_of_it_can_go_on(archive_at):
     until_archived(crashed := archive.serve())
     is_down, outbox = True, Path(crashed.data, "outbox", "00000000")
     until(lambda: ask(crashed, "INCR", "count") and len(list(outbox.glob("????"))) > 3, 60, "unsent objects")
+    for _ in range(idle_restarts):
+        crashed.stop()
+        crashed.start()
     crashed.kill()
     inherited = max(int(file.name) for file in outbox.glob("????"))
-    delay, is_down = 0.2, False
+    delay, is_down = 0.02 if idle_restarts else 0.2, False
     archive.serve(data=shutil.copytree(crashed.data, archive.new_path()))
     assert f"x/00000000/{inherited + 1:04}" in storage.objects
     delay = 0
