@@ -204,7 +204,7 @@ def test_only_one_of_two_copies_on_a_slow_link_serves(archive_at, overwrites, ca
 
 @pytest.mark.slow
 @pytest.mark.parametrize("idle_restarts", [0, 2])
-def test_a_moved_directory_serves_only_when_no_copy_of_it_can_go_on(archive_at, idle_restarts):
+def test_a_directory_serves_only_when_no_copy_of_it_can_go_on(archive_at, idle_restarts):
     storage, delay, is_down = MockS3(), 0, False
 
     def link(request):
@@ -220,8 +220,8 @@ def test_a_moved_directory_serves_only_when_no_copy_of_it_can_go_on(archive_at, 
         crashed.start()
     crashed.kill()
     inherited = max(int(file.name) for file in outbox.glob("????"))
-    delay, is_down = 0.02 if idle_restarts else 0.2, False
-    archive.serve(data=shutil.copytree(crashed.data, archive.new_path()))
+    delay, is_down = 0.03, False
+    crashed.start()
     assert f"x/00000000/{inherited + 1:04}" in storage.objects
     delay = 0
 
