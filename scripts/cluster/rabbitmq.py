@@ -327,8 +327,8 @@ class RabbitMQTier(Tier):
 
     def form(self):
         """Nodes find each other automatically, with two exceptions. A node that was silent for long (paused, or on a
-        sleeping machine) considers the others lost and does not return for minutes. A node whose disk was full runs on
-        without its queues, or without its users. A restart repairs both. The others have the majority, and with
+        sleeping machine) considers the others lost and does not return for minutes. A node can also run on
+        without its queues, as one of 0.5.0 does after a full disk. A restart repairs both. The others have the majority, and with
         it every confirmed message."""
         self.disks.remember()
         nodes = [node for node in self.nodes if node.takes_part()]

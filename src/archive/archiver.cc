@@ -42,7 +42,7 @@ Archiver::Archiver(Parts parts, ArchiveSource& source, const Options& options, c
       auditor_(*parts_.bucket, outbox_, time) {}
 
 Result<void> Archiver::start(bool was_replaced) {
-  const std::uint64_t inherited = outbox_.state().newest.number;
+  const ObjectHead inherited = outbox_.state().newest;
   if (Result<void> begun = packer_.begin(); !begun) return begun;
   for (bool must_reach = was_replaced || outbox_.state().sent.number == 0; must_reach;) {
     const Result<bool> sent = sender_.step();
@@ -65,10 +65,12 @@ Result<void> Archiver::start(bool was_replaced) {
 
 // Only the upload of a new object proves that no rival has won, because a copy of the directory can send the `inherited`
 // ones, too. But an archive that is down or hangs must not keep the store from serving.
-void Archiver::await_first_upload(std::uint64_t inherited) {
+void Archiver::await_first_upload(const ObjectHead& inherited) {
   const MonotonicTime begun = MonotonicClock::now();
-  const auto is_settled = [this, inherited] {
-    return outbox_.state().sent.number > inherited || (!is_sending_ && !sender_.has_claimed());
+  const auto is_settled = [this, &inherited] {
+    const ObjectHead sent = outbox_.state().sent;
+    // Dropping unsent objects frees their numbers again.
+    return sent.number > inherited.number || sent.age_ms > inherited.age_ms || (!is_sending_ && !sender_.has_claimed());
   };
   const auto needs_no_claim = [this] { return sender_.is_owner() && !sender_.has_claimed(); };
   wait(begun + first_check_wait, is_settled);

@@ -64,7 +64,7 @@ class Archiver final : public SecondCopy {
   void answer_claims();
   void audit();
   void prune_regularly();
-  void await_first_upload(std::uint64_t inherited);
+  void await_first_upload(const ObjectHead& inherited);
   // Returns whether the archive has all writes.
   bool send_rest(MonotonicTime until);
   void spawn(const char* name, void (Archiver::*work)());

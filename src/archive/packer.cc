@@ -93,6 +93,7 @@ Result<Packer::Next> Packer::step() {
     if (!next || *next == Next::at_once || occasion == Occasion::mark) return next;
   } else {
     source_.release(std::nullopt);
+    if (Result<void> added = has_added_ ? Result<void>() : add_empty(state.newest); !added) return fail(added.error());
   }
   return is_slice_due && !pass_trouble_ ? Next::when_not_busy : Next::after_interval;
 }
@@ -169,6 +170,14 @@ Result<Packer::Next> Packer::add(const Outbox::State& state, const SealedObject&
   }
   if (!is_current) return Next::at_once;
   return object.head.pass_from != 0 ? Next::when_not_busy : Next::after_interval;
+}
+
+Result<void> Packer::add_empty(const ObjectHead& newest) {
+  ObjectHead head = successor_of(newest, time_.wall_ms(), age_ms());
+  sign(head);
+  Result<void> added = outbox_.add(seal(std::move(head), ""));
+  has_added_ = added.has_value();
+  return added;
 }
 
 ObjectHead Packer::head_for(const ArchiveSource::Portion& portion, const ObjectHead& newest, bool has_slice,

@@ -63,6 +63,7 @@ class Packer {
   [[nodiscard]] bool may_postpone(const Outbox::State& state) const;
   [[nodiscard]] Result<Next> pack(const Outbox::State& state, bool with_slice, Occasion occasion = Occasion::routine);
   [[nodiscard]] Result<Next> add(const Outbox::State& state, const SealedObject& object, bool is_current);
+  [[nodiscard]] Result<void> add_empty(const ObjectHead& newest);
   void sign(ObjectHead& head) const noexcept;
   [[nodiscard]] ObjectHead head_for(const ArchiveSource::Portion& portion, const ObjectHead& newest, bool has_slice,
                                     std::uint64_t age) const;
@@ -77,7 +78,7 @@ class Packer {
   Marks marks_;
   StartNotes start_notes_;
   bool has_other_data_ = false;  // Each step tries to mark that gap, so the start need not fail for it.
-  // Each start adds an object, even without changes. It ends the stop, and leaves copies of the directory behind.
+  // Each start adds an object, even without changes or in a gap. It ends the stop, and leaves copies of the directory behind.
   bool has_added_ = false;
   std::optional<std::uint64_t> closed_at_age_ms_;
   const MonotonicTime begun_at_ = time_.now();

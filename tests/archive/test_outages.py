@@ -134,6 +134,17 @@ def test_the_outbox_gives_its_room_to_writes(directory, tmp_path):
         server.stop()
 
 
+def test_a_start_without_room_for_a_full_copy_still_sends_an_object(directory, tmp_path):
+    (mount := tmp_path / "disk").mkdir()
+    with small_disk(mount, 100 << 10) as disk:
+        server = directory.serve(data=mount / "data", prefix=disk.enter)
+        server.stop()
+        before = len(directory.names())
+        server.start()
+        assert len(directory.names()) > before, "otherwise a copy of the directory could go on beside it"
+        server.stop()
+
+
 def test_a_full_disk_is_archived_while_it_is_drained(directory, tmp_path):
     (mount := tmp_path / "disk").mkdir()
     with small_disk(mount, 300 << 10) as disk:
