@@ -1,6 +1,6 @@
 """What programs may rely on where two servers' answers cannot be compared, with clients that work at the same time.
 
-docs/internals/testing.md lists what the differential tests mask, and the property for each.
+docs/internals/testing.md says what the differential tests mask. Each mask has its property here.
 """
 
 import itertools
