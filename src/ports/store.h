@@ -170,6 +170,9 @@ class Store {
   // number of files that the store will have to merge at once. Any thread may call it.
   [[nodiscard]] virtual std::size_t backlog() { return 0; }
 
+  // Returns when it has last refused a write with so little room on its disk that no pop could have run either.
+  [[nodiscard]] virtual MonotonicTime last_exhaustion() const noexcept { return MonotonicTime::min(); }
+
   // Whether writes would be accepted now. Cheap; for readiness.
   virtual Task<TierHealth> health(Deadline deadline) = 0;
 };

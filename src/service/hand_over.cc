@@ -214,9 +214,9 @@ void HandOver::give_back(EntryId entry) {
   given_back_.push_back(entry);
 }
 
-void HandOver::presume(EntryId entry) {
+void HandOver::presume(EntryId entry, MonotonicTime answered) {
   const MutexLock lock(mutex_);
-  presumed_.push_back(entry);
+  (transactor_.last_exhaustion() >= answered ? given_back_ : presumed_).push_back(entry);
 }
 
 // ---- in the background

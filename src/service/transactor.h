@@ -33,6 +33,8 @@ class Transactor {
     return store_.show_values(keys, sink);
   }
 
+  [[nodiscard]] MonotonicTime last_exhaustion() const noexcept { return store_.last_exhaustion(); }
+
   // Returns a tick above all that this process has stamped.
   [[nodiscard]] Tick next_tick() noexcept { return clock_.stamp(OpId()).tick(); }
   // Of the values that one transaction may read, and of those that it may write.

@@ -390,6 +390,30 @@ def test_with_no_room_a_pop_says_so_and_keys_can_be_deleted(serve, disk, connect
     assert redis("DEL", "jobs") == 1
 
 
+@pytest.mark.parametrize("free", [0, 6 * MiB], ids=["no room", "room for deletes"])
+@pytest.mark.parametrize("closes", [True, False], ids=["closes", "silent"])
+def test_a_job_returns_if_its_worker_briefly_had_no_room_to_note_it(serve, disk, connect_redis, free, closes):
+    server = serve(free=None, jobs=[JOB])
+    worker, redis = connect_redis(server), connect_redis(server)
+    assert worker("BRPOP", "jobs", 1) == [b"jobs", JOB]
+    with (disk.seen / "ballast").open("wb") as ballast:
+        os.posix_fallocate(ballast.fileno(), 0, free_bytes(disk) - free)
+    assert_error(redis("HSET", "running", "one", JOB), "TRYAGAIN", "no room")
+    (disk.seen / "ballast").unlink()
+    if closes:
+        worker.close()
+    assert redis("BRPOP", "jobs", 20) == [b"jobs", JOB]
+
+
+def test_other_refusals_repeat_no_job(serve, connect_redis):
+    server = serve(jobs=[JOB])
+    worker, redis = connect_redis(server), connect_redis(server)
+    assert worker("BRPOP", "jobs", 1) == [b"jobs", JOB]
+    assert_error(redis("LPUSH", "produced", os.urandom(40 * MiB)), "TRYAGAIN")
+    worker.close()
+    assert redis("BRPOP", "jobs", 1) == NULL_ARRAY
+
+
 def test_a_worker_can_register_although_others_have_used_up_the_share(serve, connect_redis):
     server = serve()
     use_up_the_share_of_hashes(connect_redis(server))

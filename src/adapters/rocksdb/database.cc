@@ -92,7 +92,8 @@ void Database::wait_for_flush() {
 Room Database::room_for(std::uint64_t bytes) {
   if (!disk_.has_room_for(bytes)) {
     if (!fault()) reclaimer_->merge_newest_tables(records_at);
-    const bool is_working = is_flushing() || (!fault() && reclaimer_->holds_merged_tables()) || engine_->is_compacting();
+    const bool is_working =
+        is_flushing() || (!fault() && reclaimer_->holds_merged_tables()) || engine_->is_compacting();
     disk_.measure(*engine_);
     if (!disk_.has_room_for(bytes)) return is_working ? Room::coming : Room::refused;
   }
@@ -111,6 +112,7 @@ Result<void> Database::admit_write() {
   if (engine_) disk_.measure(*engine_);
   std::optional<Error> why = fault();
   if (!why) return {};
+  if (why->code == ErrorCode::storage_full) note_exhaustion();
   // Whatever stopped the database, this write has not begun.
   if (why->code != ErrorCode::storage_full) why->code = ErrorCode::unavailable;
   return fail(std::move(*why));

@@ -221,6 +221,8 @@ class EmbeddedStore final : public RocksdbStore {
     return static_cast<std::size_t>(of_engine(files)());
   }
 
+  [[nodiscard]] MonotonicTime last_exhaustion() const noexcept override { return database_.last_exhaustion(); }
+
   // Also opens the database again. A server that is not ready gets no writes, which would do it.
   Task<TierHealth> health(Deadline) override {
     if (database_.recovery_due()) {
@@ -368,14 +370,16 @@ class EmbeddedStore final : public RocksdbStore {
   Counter get_misses_{"armazem_store_get_misses_total", "Reads by key that found no record."};
   Counter reads_handed_over_{"armazem_store_reads_handed_over_total", "Reads that had to go to a reader thread."};
   Counter reads_refused_{"armazem_store_reads_refused_total", "Reads refused because too many were waiting."};
-  Reading cache_bytes_{"armazem_store_block_cache_bytes", "Memory used by the block cache, write buffers included.",
-                       of_engine([](const Engine& engine) { return engine.blocks->cache()->GetUsage() + engine.hot->bytes(); })};
+  Reading cache_bytes_{
+      "armazem_store_block_cache_bytes", "Memory used by the block cache, write buffers included.",
+      of_engine([](const Engine& engine) { return engine.blocks->cache()->GetUsage() + engine.hot->bytes(); })};
   Reading cache_bytes_max_{"armazem_store_block_cache_max_bytes", "Upper bound of the block cache.",
                            [this] { return static_cast<double>(options_.block_cache_bytes); }};
   Reading memtable_bytes_{"armazem_store_memtable_bytes", "Memory used by write buffers.",
                           of_engine(&Engine::memtable_bytes)};
-  Reading data_bytes_{"armazem_store_live_data_bytes", "Estimated size of the data on disk.",
-                      of_engine([](const Engine& engine) { return engine.property(records_at, Property::kEstimateLiveDataSize); })};
+  Reading data_bytes_{
+      "armazem_store_live_data_bytes", "Estimated size of the data on disk.",
+      of_engine([](const Engine& engine) { return engine.property(records_at, Property::kEstimateLiveDataSize); })};
   Reading keys_{"armazem_store_keys", "Estimated number of records, tombstones included.",
                 of_engine([](const Engine& engine) {
                   return engine.property(records_at, Property::kEstimateNumKeys) +

@@ -73,7 +73,12 @@ void ReservePass::turn_away(std::uint32_t item, Room room) {
     result_.outcomes[item] = refused_outcome();
   } else {
     result_.endings[item - batch_.mutations.size()] = room == Room::coming ? Ending::postponed : Ending::refused;
-    if (room == Room::refused && transaction_at(item)->reserve.pop != ReserveClaim::Pop::none) ++refused_pops_;
+    if (room != Room::refused) return;
+    if (transaction_at(item)->reserve.pop != ReserveClaim::Pop::none) {
+      ++refused_pops_;
+    } else if (space_.disk().writable_bytes() < workers_bytes / 2) {
+      space_.note_exhaustion();
+    }
   }
 }
 
