@@ -5,6 +5,7 @@
     python3 bench/redis.py --before OTHER/armazem        another build of Armazém as a further peer
     python3 bench/redis.py --slow-disk --only set-8      each sync takes 1.5 ms more
     python3 bench/redis.py --slow-disk --arrivals        what the wait for returning clients costs those that do not
+    python3 bench/redis.py --one-client --peers valkey   also beside a Valkey with default settings, which does not sync
     python3 bench/redis.py --memory 10000000             memory, GET and a minute of SET with that many keys
     python3 bench/redis.py --costs                       readers, lists, other clients and a restart beside writes
     python3 bench/redis.py --sweep 10                    the sweep and the disk during 10 minutes of expiring keys
@@ -68,6 +69,12 @@ def measure_commands(processes: Processes, servers: list[RedisServer], options: 
     loads = [LOADS[name] for name in options.only]
     rows = {load.label: compare(processes, servers, load, options.rounds, options.seconds) for load in loads}
     return f"redis-benchmark with {CONNECTIONS} connections, {KEYS:,} keys and values of 100 bytes.\n\n{table(rows)}"
+
+
+def measure_one_client(processes: Processes, servers: list[RedisServer], options: argparse.Namespace) -> str:
+    load = LOADS["set-alone"]
+    rows = {load.label: compare(processes, servers, load, options.rounds, options.seconds)}
+    return f"redis-benchmark with values of 100 bytes. The default Valkey does not wait for the disk.\n\n{table(rows)}"
 
 
 def fill_with_varied_values(count: int, server: RedisServer) -> None:
@@ -160,6 +167,8 @@ def start_servers(processes: Processes, options: argparse.Namespace) -> list[Red
     settings = ("--block-cache", SMALL_CACHE) if options.memory else ()
     ours = redis_servers.start_armazem(processes, options.program, processes.scratch / "armazem", *settings)
     servers = [ours, *(PEERS[name](processes, processes.scratch / name) for name in options.peers)]
+    if options.one_client:
+        servers.append(redis_servers.start_default_valkey(processes, processes.scratch / "default"))
     if options.before:
         before = redis_servers.start_armazem(processes, options.before, processes.scratch / "before", *settings)
         servers.append(replace(before, name=options.before.resolve().parent.name))
@@ -184,6 +193,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--slow-disk", action="store_true")
     subject = parser.add_mutually_exclusive_group()
     subject.add_argument("--memory", type=int, metavar="KEYS")
+    subject.add_argument("--one-client", action="store_true")
     subject.add_argument("--costs", action="store_true")
     subject.add_argument("--arrivals", action="store_true")
     subject.add_argument("--sweep", type=float, metavar="MINUTES")
@@ -206,6 +216,8 @@ def main() -> None:
     measure: Callable[[Processes, list[RedisServer], argparse.Namespace], str] = measure_commands
     if options.memory:
         title, measure = "Memory beside Valkey", measure_memory
+    elif options.one_client:
+        title, measure = "One client", measure_one_client
     elif options.costs:
         title, measure = "Beside full write load", measure_costs
     elif options.arrivals:

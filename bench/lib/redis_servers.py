@@ -1,4 +1,4 @@
-"""Servers of the Redis protocol that sync before each answer: Armazém, Valkey and Kvrocks."""
+"""Servers of the Redis protocol: Armazém, and Valkey and Kvrocks as its peers."""
 
 import json
 import os
@@ -90,6 +90,14 @@ def start_valkey(processes: Processes, directory: Path, memory_bytes: int = PEER
     command = [find_program("valkey-server"), "--bind", "127.0.0.1", "--port", str(port), "--dir", str(directory)]
     command += ["--save", "", "--appendonly", "yes", "--appendfsync", "always"]
     return start_peer(processes, "Valkey", [*command, "--maxmemory", str(memory_bytes // 2)], port, memory_bytes)
+
+
+def start_default_valkey(processes: Processes, directory: Path) -> RedisServer:
+    """It answers without waiting for the disk."""
+    directory.mkdir()
+    port = free_port()
+    command = [find_program("valkey-server"), "--bind", "127.0.0.1", "--port", str(port), "--dir", str(directory)]
+    return start_peer(processes, "Default Valkey", command, port)
 
 
 def start_kvrocks(processes: Processes, directory: Path) -> RedisServer:
