@@ -79,6 +79,13 @@ def test_an_empty_variable_does_not_hide_a_directive(volume: Volume, name: str) 
     assert f"{name}: " in volume.refusal(f"--{name}", "")
 
 
+@pytest.mark.parametrize("value", ["300s", "-1", ""])
+def test_a_malformed_timeout_is_ignored_as_in_0_5_0(volume: Volume, value: str) -> None:
+    with volume.ours("--timeout", value) as redis:
+        assert redis("CONFIG", "GET", "timeout")[1] == b"0"
+    assert "timeout has no effect" in volume.log()
+
+
 def test_a_password_that_would_be_ignored(volume: Volume) -> None:
     assert "ARMAZEM_WITHOUT_KEYS" in volume.refusal("--requirepass", "", REDIS_PASSWORD=SECRET)
     with volume.ours(REDIS_PASSWORD=SECRET, ARMAZEM_WITHOUT_KEYS="true") as redis:
