@@ -187,9 +187,6 @@ void read_reporting(GivenDirectives& given, RedisOptions& options) {
 
 void read_expectations(GivenDirectives& given, RedisOptions& options) {
   given.number("databases", 1, redis_databases);
-  if (given.text("timeout") && !options.live_settings.contains("timeout")) {
-    options.warnings.emplace_back("timeout has no effect, because it is not a whole number of seconds");
-  }
   const std::optional<std::uint64_t> bytes = resp::parse_memory(given.text("maxmemory").value_or("0"));
   if (!bytes) given.refuse("maxmemory", "use a size such as 512mb");
   options.memory_bytes_max = bytes.value_or(0);
@@ -208,7 +205,6 @@ void read_expectations(GivenDirectives& given, RedisOptions& options) {
 Result<RedisOptions> options_of(const Directives& directives) {
   GivenDirectives given(directives);
   RedisOptions options;
-  options.live_settings = GivenDirectives::live_settings(directives);
   read_file_options(given, options.files);
   read_access(given, options);
   read_reporting(given, options);
@@ -219,6 +215,10 @@ Result<RedisOptions> options_of(const Directives& directives) {
                     "\nHere, Armazém's own flags are variables: --keys is ARMAZEM_KEYS.");
   }
   options.is_tls_off = given.text("tls-port") && !GivenDirectives::has_other_than(directives, "tls-port", "0");
+  options.live_settings = GivenDirectives::live_settings(directives);
+  if (given.text("timeout") && !options.live_settings.contains("timeout")) {
+    options.warnings.emplace_back("timeout has no effect, because it is not a whole number of seconds");
+  }
   options.ignored = given.ignored_names();
   return options;
 }
