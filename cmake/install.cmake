@@ -68,8 +68,8 @@ set(CPACK_DEBIAN_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_PACKAGE_DEPENDS "adduser, ca-certificates")
 set(CPACK_DEBIAN_PACKAGE_RECOMMENDS ca-certificates)
 set(CPACK_DEBIAN_PACKAGE_SUGGESTS
-  "python3, openssl, haproxy, nginx-light, rabbitmq-server, redis-server, postgresql, patroni, python3-psycopg2, etcd-server, \
-pgbackrest, curl, keepalived")
+  "python3, openssl, haproxy, nginx-light, rabbitmq-server, redis-server, postgresql, patroni, python3-psycopg2, python3-etcd, \
+etcd-server, pgbackrest, curl, keepalived")
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA

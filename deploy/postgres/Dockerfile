@@ -5,7 +5,7 @@ FROM ${BASE}
 RUN apt-get update && export DEBIAN_FRONTEND=noninteractive \
  && apt-get install -y --no-install-recommends postgresql-common \
  && echo 'create_main_cluster = false' >>/etc/postgresql-common/createcluster.conf \
- && apt-get install -y --no-install-recommends postgresql-15 patroni python3-psycopg2 etcd-server etcd-client \
+ && apt-get install -y --no-install-recommends postgresql-15 patroni python3-psycopg2 python3-etcd etcd-server etcd-client \
       pgbackrest curl ca-certificates \
  && rm -rf /var/lib/apt/lists/* \
  && ln -s /usr/lib/postgresql/15/bin /usr/local/lib/postgresql
