@@ -88,7 +88,8 @@ def prove(volume: Volume, server: str, *kind: str) -> None:
         assert_same(content(redis), expected)
         send(redis, "SAVE")
     code, said = run_to_exit("doctor", "--data", volume.path / "armazem", "--port", "0")
-    assert code in (0, 3), said
+    problems = [line.split()[2] for line in said.splitlines() if line.startswith("problem ")]
+    assert code in (0, 3) or problems == ["file-system"], said  # Debian 13 has its temporary files in memory.
     with volume.theirs(*kind, server=server) as redis:
         assert_same(content(redis), expected)
 

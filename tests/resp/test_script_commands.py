@@ -30,6 +30,7 @@ def test_the_rule_is_that_of_the_peer(start_server: Start, connect_redis: Connec
     with real_redis(tmp_path) as peer:
         calls = list(sample_calls(connect_redis(peer)))
     assert len(calls) > 300
+    calls = [(call, is_allowed) for call, is_allowed in calls if call[0] != b"cluster"]  # These only get an error here.
     wrong = []
     for call, is_allowed in calls:
         answer = redis("EVAL", CALL, 0, *call)
