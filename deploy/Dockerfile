@@ -4,6 +4,7 @@
 ARG BASE=debian:bookworm-slim
 # The program is compiled in this stage or image. One that adds a filled ccache to the stage 'tools' saves most of the time.
 ARG TOOLS=tools
+ARG VERSION=0.6.0
 FROM ${BASE} AS libraries
 SHELL ["/bin/bash", "-o", "pipefail", "-c"]
 COPY scripts/packages.sh /tmp/packages.sh
@@ -14,8 +15,8 @@ FROM libraries AS runtime
 # A new volume at /var/lib/armazem takes over the owner of this directory.
 RUN useradd --system --uid 10001 --no-create-home --home-dir /nonexistent --shell /usr/sbin/nologin armazem \
  && install -d -o 10001 -g 10001 -m 700 /var/lib/armazem
-ARG VERSION=unknown
-ARG COMMIT=unknown
+ARG VERSION
+ARG COMMIT
 LABEL org.opencontainers.image.title=armazem org.opencontainers.image.version=$VERSION org.opencontainers.image.revision=$COMMIT
 USER 10001:10001
 STOPSIGNAL SIGTERM
@@ -41,7 +42,7 @@ RUN jobs=$(awk '/^MemTotal/ { print int($2 / 1500000) }' /proc/meminfo) \
  && export CMAKE_BUILD_PARALLEL_LEVEL=$((jobs < 1 ? 1 : jobs < $(nproc) ? jobs : $(nproc))) \
  && cmake --preset package -DARMAZEM_SWAGGER_UI=OFF && cmake --build build/package --target armazem
 COPY docs docs
-ARG COMMIT=unknown
+ARG COMMIT
 RUN cmake --preset package -DARMAZEM_SWAGGER_UI=ON -DARMAZEM_COMMIT=$COMMIT \
  && cmake --build build/package --target armazem && strip build/package/bin/armazem build/package/bin/armazem-bench
 
@@ -59,8 +60,8 @@ COPY --from=build /source/build/package/bin/armazem /usr/local/bin/
 COPY deploy/redis-image/docker-entrypoint.sh /usr/local/bin/
 COPY deploy/redis-image/bitnami.sh /opt/bitnami/scripts/advice.sh
 RUN ["redis-server", "--version"]
-ARG VERSION=unknown
-ARG COMMIT=unknown
+ARG VERSION
+ARG COMMIT
 LABEL org.opencontainers.image.title=armazem-redis org.opencontainers.image.version=$VERSION org.opencontainers.image.revision=$COMMIT
 ENV ARMAZEM_REDIS_IMAGE=true
 # Without this, Compose would drop the anonymous volume of Redis when the image changes.

@@ -397,7 +397,8 @@ std::variant<Invocation, ExitRequest> parse_command_line(int argc, char** argv, 
     invocation.command = Command::bench;
     return invocation;
   }
-  const std::string version = "armazem " + std::string(build::version) + " (" + std::string(build::commit) + ")";
+  const std::string commit = build::commit == "unknown" ? "" : " (" + std::string(build::commit) + ")";
+  const std::string version = "armazem " + std::string(build::version) + commit;
   const auto redis_arguments = arguments_of_redis_server({argv, argv + argc});
   if (redis_arguments) {
     const std::string_view asked = redis_arguments->empty() ? "" : redis_arguments->front();

@@ -25,7 +25,7 @@ def run(command, folder):
 def cmake_calls():
     """The Dockerfile's calls of cmake: those that configure, and those that build."""
     commands = [part for keyword, rest in DOCKERFILE if keyword == "RUN" for part in rest.split("&&")]
-    calls = [shlex.split(part.replace("$COMMIT", "unknown")) for part in commands if part.split()[0] == "cmake"]
+    calls = [shlex.split(part.replace("$COMMIT", "")) for part in commands if part.split()[0] == "cmake"]
     return [call for call in calls if "--build" not in call], [call for call in calls if "--build" in call]
 
 
@@ -115,3 +115,8 @@ def test_a_file_that_is_left_out_is_noticed(checkout, needed, left_out):
 def test_data_and_passwords_stay_out_of_the_context():
     private = {"data/CURRENT", "data-docker/secrets/etcd", "data-cluster/secrets/etcd", ".git/config", "keys.jsonl"}
     assert admitted(private | {"build/release/bin/armazem", "web/node_modules/marked/index.js"}, IGNORE) == set()
+
+
+def test_an_image_without_build_arguments_has_the_version_of_the_project():
+    version = re.search(r"project\(armazem VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text())[1]
+    assert ("ARG", f"VERSION={version}") in DOCKERFILE

@@ -232,3 +232,9 @@ def test_a_flushall_is_undone(image: str, images: dict[str, str], tmp_path: Path
         assert project.type(f"{client} get a") == "kept\n"
     finally:
         project.type("docker compose down --volumes")
+
+
+def test_the_image_shows_its_version(image: str) -> None:
+    label = '{{index .Config.Labels "org.opencontainers.image.version"}}'
+    version = docker("image", "inspect", "--format", label, image).stdout
+    assert docker("run", "--rm", image, "redis-server", "--version").stdout == f"armazem {version}"
