@@ -17,7 +17,7 @@ from cluster.cluster import SQL_STORES, Cluster, StartFailed, require_ports
 from cluster.patroni import Etcd
 from cluster.ports import DEFAULT_BASE, DEFAULT_NGINX, NODES_MAX, SPAN, PortTaken, ephemeral_low
 from cluster.progress import Progress
-from cluster.settings import default_data, wanted_values
+from cluster.settings import SYSTEM_DATA, default_data, wanted_values
 from cluster.status import dead_letters, outdated, print_redis_port, print_status, print_welcome
 from cluster.waiting import TimedOut
 from first_start import report
@@ -351,6 +351,8 @@ def stop(options):
     cluster = Cluster.load(options.data)
     if cluster is None:
         print(f"no cluster was ever started in {options.data}")
+        if os.geteuid() != 0 and SYSTEM_DATA.exists():
+            print(f"Root has one in {SYSTEM_DATA}. To stop that: sudo ./stop.sh --data {SYSTEM_DATA}")
         return 0
     try:
         copies.require_own_processes(options.data)
