@@ -390,19 +390,46 @@ def test_with_no_room_a_pop_says_so_and_keys_can_be_deleted(serve, disk, connect
     assert redis("DEL", "jobs") == 1
 
 
-@pytest.mark.parametrize("free", [0, 6 * MiB], ids=["no room", "room for deletes"])
+@pytest.mark.parametrize(("free", "size"), [(0, 1000), (6 * MiB, 1000), (10 * MiB, 3 * MiB)])
 @pytest.mark.parametrize("closes", [True, False], ids=["closes", "silent"])
-def test_a_job_returns_if_its_worker_briefly_had_no_room_to_note_it(serve, disk, connect_redis, free, closes):
-    server = serve(free=None, jobs=[JOB])
+def test_a_job_returns_if_its_worker_briefly_had_no_room_to_note_it(serve, disk, connect_redis, free, size, closes):
+    job = os.urandom(size)
+    server = serve(free=None, jobs=[job])
     worker, redis = connect_redis(server), connect_redis(server)
-    assert worker("BRPOP", "jobs", 1) == [b"jobs", JOB]
+    assert worker("BRPOP", "jobs", 1) == [b"jobs", job]
     with (disk.seen / "ballast").open("wb") as ballast:
         os.posix_fallocate(ballast.fileno(), 0, free_bytes(disk) - free)
-    assert_error(redis("HSET", "running", "one", JOB), "TRYAGAIN", "no room")
+    assert_error(redis("HSET", "running", "one", job), "TRYAGAIN", "no room")
     (disk.seen / "ballast").unlink()
     if closes:
         worker.close()
-    assert redis("BRPOP", "jobs", 20) == [b"jobs", JOB]
+    assert redis("BRPOP", "jobs", 20) == [b"jobs", job]
+
+
+@pytest.mark.parametrize("is_at_once", [False, True], ids=["in turn", "at once"])
+def test_pops_leave_room_for_all_jobs_that_are_out(serve, disk, connect_redis, is_at_once):
+    server = serve("--store-timeout", "1s", free=None, jobs=[os.urandom(MiB) for _ in range(30)])
+    server.stop()
+    leave_free(disk, 22 * MiB)
+    server.start()
+    workers = [connect_redis(server) for _ in range(8)]
+    with ThreadPoolExecutor(len(workers) if is_at_once else 1) as pool:
+        answers = list(pool.map(lambda worker: worker("BRPOP", "jobs", 0.1), workers))
+    jobs = [answer[1] for answer in answers if not is_error(answer, "TRYAGAIN")]
+    assert len(jobs) > 1
+    returned = [connect_redis(server)("HSET", "running", number, job) for number, job in enumerate(jobs)]
+    assert returned == [1] * len(jobs)
+
+
+def test_workers_that_have_finished_their_jobs_do_not_hold_each_other_up(serve, disk, connect_redis):
+    server = serve(free=None, jobs=[JOB] * 12 + [os.urandom(MiB) for _ in range(12)])
+    workers = [connect_redis(server) for _ in range(12)]
+    assert {len(worker("RPOP", "jobs")) for worker in workers} == {MiB}
+    leave_free(disk, 40 * MiB)
+    for _ in range(2):
+        for worker in workers:
+            worker("RPOP", "jobs")
+    assert workers[0]("LLEN", "jobs") == 0
 
 
 def test_other_refusals_repeat_no_job(serve, connect_redis):

@@ -46,7 +46,7 @@ ReserveRules::Admission ReserveRules::judge(const Footprint& footprint, const Re
   const std::int64_t used = footprint.has_keys() ? used_shares() + margin : sums.shares;
   if (kind != Footprint::Kind::push && used + growth <= share_of(kind, claim.sender)) return Admission::admitted;
   if (claim.sender == Sender::other) return Admission::refused;
-  const auto jobs_out_bytes = static_cast<std::int64_t>(claim.jobs_out_bytes);
+  const auto jobs_out_bytes = static_cast<std::int64_t>(claim.jobs_out_bytes());
   // What adds no data needs the overdraft only until the next compaction, so it needs no pop.
   const bool is_open = now < open_until_ || jobs_out_bytes > 0 || footprint.growth() <= 0;
   return admits_overdraft(growth, jobs_out_bytes - margin, is_open, now) ? Admission::overdrawn : Admission::refused;
