@@ -4,9 +4,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <memory>
-
-#include "core/last_pop.h"
 
 namespace armazem {
 
@@ -20,13 +17,11 @@ struct ReserveClaim {
   enum class Pop : std::uint8_t { none, single, blocking, in_pipeline };
 
   Sender sender = Sender::other;
-  std::shared_ptr<LastPop> last_pop = nullptr;  // Only a connection has one.
+  std::size_t jobs_out_bytes = 0;  // This is the sum of the last pops of all open connections.
   // Each pass sets these two.
   Pop pop = Pop::none;
   std::size_t popped_bytes = 0;  // This is the size of the answers of its pops.
   bool has_overdrawn = false;  // The store sets it. The sender should then slow down.
-
-  [[nodiscard]] std::size_t jobs_out_bytes() const noexcept { return last_pop ? last_pop->sum() : 0; }
 };
 
 }  // namespace armazem

@@ -170,8 +170,10 @@ class Store {
   // number of files that the store will have to merge at once. Any thread may call it.
   [[nodiscard]] virtual std::size_t backlog() { return 0; }
 
-  // Returns when it has last refused a write with so little room on its disk that no pop could have run either.
-  [[nodiscard]] virtual MonotonicTime last_exhaustion() const noexcept { return MonotonicTime::min(); }
+  // Returns when it has last refused a write while its disk had no room for about this many bytes. It would have refused a pop of that size, too.
+  [[nodiscard]] virtual MonotonicTime last_lack_of_room(std::size_t /*bytes*/) const noexcept {
+    return MonotonicTime::min();
+  }
 
   // Whether writes would be accepted now. Cheap; for readiness.
   virtual Task<TierHealth> health(Deadline deadline) = 0;

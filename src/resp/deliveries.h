@@ -48,7 +48,7 @@ class Deliveries {
   void presume(std::uint64_t arrived, MonotonicTime added_until = MonotonicTime::max()) {
     std::erase_if(open_, [&](const Delivery& one) {
       if (one.end > arrived || one.added > added_until) return false;
-      hand_over_->presume(one.entry, one.added);
+      hand_over_->presume(one.entry, one.bytes, one.added);
       return true;
     });
   }

@@ -214,9 +214,9 @@ void HandOver::give_back(EntryId entry) {
   given_back_.push_back(entry);
 }
 
-void HandOver::presume(EntryId entry, MonotonicTime answered) {
+void HandOver::presume(EntryId entry, std::size_t bytes, MonotonicTime answered) {
   const MutexLock lock(mutex_);
-  (transactor_.last_exhaustion() >= answered ? given_back_ : presumed_).push_back(entry);
+  (transactor_.last_lack_of_room(bytes) >= answered ? given_back_ : presumed_).push_back(entry);
 }
 
 // ---- in the background

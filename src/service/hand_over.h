@@ -63,10 +63,10 @@ class HandOver {
   // the elements.
   void confirm(EntryId entry, std::size_t bytes = 0);
   void give_back(EntryId entry);
-  // Confirms the entry of a client that has only closed or stayed silent. It is given back if the store has run out of
-  // room since the answer, or fails to erase it. The client may have failed to write, too, and Celery forgets a job that
+  // Confirms the entry of a client that has only closed or stayed silent. It is given back if the store has lacked the
+  // room for a copy since the answer, or fails to erase it. The client may have failed to write, too, and Celery forgets a job that
   // it cannot copy to another key.
-  void presume(EntryId entry, MonotonicTime answered);
+  void presume(EntryId entry, std::size_t bytes, MonotonicTime answered);
 
   // To be called a few times per second.
   void tick(TaskScope& scope, MonotonicTime now);

@@ -33,7 +33,9 @@ class Transactor {
     return store_.show_values(keys, sink);
   }
 
-  [[nodiscard]] MonotonicTime last_exhaustion() const noexcept { return store_.last_exhaustion(); }
+  [[nodiscard]] MonotonicTime last_lack_of_room(std::size_t bytes) const noexcept {
+    return store_.last_lack_of_room(bytes);
+  }
 
   // Returns a tick above all that this process has stamped.
   [[nodiscard]] Tick next_tick() noexcept { return clock_.stamp(OpId()).tick(); }

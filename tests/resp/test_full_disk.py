@@ -410,9 +410,9 @@ def test_a_job_returns_if_its_worker_briefly_had_no_room_to_note_it(serve, disk,
 def test_pops_leave_room_for_all_jobs_that_are_out(serve, disk, connect_redis, is_at_once):
     server = serve("--store-timeout", "1s", free=None, jobs=[os.urandom(MiB) for _ in range(30)])
     server.stop()
-    leave_free(disk, 22 * MiB)
+    leave_free(disk, 32 * MiB)
     server.start()
-    workers = [connect_redis(server) for _ in range(8)]
+    workers = [connect_redis(server) for _ in range(12)]
     with ThreadPoolExecutor(len(workers) if is_at_once else 1) as pool:
         answers = list(pool.map(lambda worker: worker("BRPOP", "jobs", 0.1), workers))
     jobs = [answer[1] for answer in answers if not is_error(answer, "TRYAGAIN")]
@@ -421,15 +421,13 @@ def test_pops_leave_room_for_all_jobs_that_are_out(serve, disk, connect_redis, i
     assert returned == [1] * len(jobs)
 
 
-def test_workers_that_have_finished_their_jobs_do_not_hold_each_other_up(serve, disk, connect_redis):
+def test_idle_workers_hold_no_other_queue_up(serve, disk, connect_redis):
     server = serve(free=None, jobs=[JOB] * 12 + [os.urandom(MiB) for _ in range(12)])
     workers = [connect_redis(server) for _ in range(12)]
     assert {len(worker("RPOP", "jobs")) for worker in workers} == {MiB}
-    leave_free(disk, 40 * MiB)
-    for _ in range(2):
-        for worker in workers:
-            worker("RPOP", "jobs")
-    assert workers[0]("LLEN", "jobs") == 0
+    redis = connect_redis(server)
+    leave_free(disk, 28 * MiB)
+    assert [redis("RPOP", "jobs") for _ in range(12)] == [JOB] * 12
 
 
 def test_other_refusals_repeat_no_job(serve, connect_redis):

@@ -3,6 +3,7 @@
 #include <sched.h>
 
 #include <algorithm>
+#include <bit>
 #include <thread>
 #include <utility>
 
@@ -108,11 +109,24 @@ bool Database::wait_for_room(std::uint64_t bytes, Deadline deadline) {
   }
 }
 
+void Database::note_refusal(std::uint64_t writable_bytes) noexcept {
+  refusals_[static_cast<std::size_t>(std::bit_width(writable_bytes))] = time_.now();
+}
+
+// Rounding up doubles the room at most, and a pop of that size needs more (write/reserve_pass.cc).
+MonotonicTime Database::last_lack_of_room(std::uint64_t bytes) const noexcept {
+  constexpr std::uint64_t frame_bytes = std::uint64_t{1} << 18;
+  const auto widest = static_cast<std::size_t>(std::bit_width(copies_on_disk * (bytes + frame_bytes)));
+  MonotonicTime last;
+  for (std::size_t width = 0; width <= widest; ++width) last = std::max(last, refusals_[width].load());
+  return last;
+}
+
 Result<void> Database::admit_write() {
   if (engine_) disk_.measure(*engine_);
   std::optional<Error> why = fault();
   if (!why) return {};
-  if (why->code == ErrorCode::storage_full) note_exhaustion();
+  if (why->code == ErrorCode::storage_full) note_refusal(0);
   // Whatever stopped the database, this write has not begun.
   if (why->code != ErrorCode::storage_full) why->code = ErrorCode::unavailable;
   return fail(std::move(*why));

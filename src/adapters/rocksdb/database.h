@@ -56,7 +56,7 @@ class Database final : public WriteSpace {
   // True when it is time for `reopen`.
   [[nodiscard]] bool recovery_due() const;
   [[nodiscard]] const DiskSpace& disk() const noexcept override { return disk_; }
-  [[nodiscard]] MonotonicTime last_exhaustion() const noexcept { return last_exhaustion_; }
+  [[nodiscard]] MonotonicTime last_lack_of_room(std::uint64_t bytes) const noexcept;
 
   // ---- the committer
 
@@ -68,7 +68,7 @@ class Database final : public WriteSpace {
   void wait_for_flush() override;
   [[nodiscard]] Room room_for(std::uint64_t bytes) override;
   [[nodiscard]] bool wait_for_room(std::uint64_t bytes, Deadline deadline) override;
-  void note_exhaustion() noexcept override { last_exhaustion_ = time_.now(); }
+  void note_refusal(std::uint64_t writable_bytes) noexcept override;
   // After `admit_write`. If RocksDB cannot finish it, the error is outcome_unknown.
   [[nodiscard]] Result<void> write(rocksdb::WriteBatch& batch);
   // Something that every write needs has failed: the store is not ready until it was opened again. Returns `error`.
@@ -100,7 +100,8 @@ class Database final : public WriteSpace {
   std::atomic<MonotonicTime> next_recovery_{MonotonicTime()};
 
   DiskSpace disk_{options_, time_};
-  std::atomic<MonotonicTime> last_exhaustion_{MonotonicTime::min()};
+  // The time of the last refusal, by the bit width of the room that was left.
+  std::array<std::atomic<MonotonicTime>, 65> refusals_{};
   bool has_waited_in_vain_ = false;  // This holds until the end of the flush.
   std::unique_ptr<Reclaimer> reclaimer_;  // It belongs to the engine, if that is open for writing.
 

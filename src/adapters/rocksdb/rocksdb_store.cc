@@ -221,7 +221,9 @@ class EmbeddedStore final : public RocksdbStore {
     return static_cast<std::size_t>(of_engine(files)());
   }
 
-  [[nodiscard]] MonotonicTime last_exhaustion() const noexcept override { return database_.last_exhaustion(); }
+  [[nodiscard]] MonotonicTime last_lack_of_room(std::size_t bytes) const noexcept override {
+    return database_.last_lack_of_room(bytes);
+  }
 
   // Also opens the database again. A server that is not ready gets no writes, which would do it.
   Task<TierHealth> health(Deadline) override {

@@ -30,8 +30,8 @@ class WriteSpace {
   [[nodiscard]] virtual Room room_for(std::uint64_t bytes) = 0;
   // Waits while the room is coming, and returns whether it is granted.
   [[nodiscard]] virtual bool wait_for_room(std::uint64_t bytes, Deadline deadline) = 0;
-  // See Store::last_exhaustion.
-  virtual void note_exhaustion() noexcept = 0;
+  // See Store::last_lack_of_room.
+  virtual void note_refusal(std::uint64_t writable_bytes) noexcept = 0;
 
  protected:
   ~WriteSpace() = default;

@@ -59,7 +59,7 @@ void Run::run(TransactionView& view) {
   answers.clear();
   lookups = {};
   refusals.clear();
-  reserve = {reserve.sender, std::move(reserve.last_pop)};
+  reserve = {reserve.sender, reserve.jobs_out_bytes};
   steps_done = 0;
   ends_input = false;
   meter.begin_pass();

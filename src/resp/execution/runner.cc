@@ -196,7 +196,8 @@ bool Runner::prepare(Run& run, std::size_t slot_bytes, std::size_t unsent) {
   const auto& dropped = session_.presence.shared_dropped();
   if (run.dropped_for_client != dropped) run.dropped_for_client = dropped;
   const bool is_new = written_bytes_ + run.argument_bytes <= new_connection_bytes_max;
-  run.reserve = {is_new ? ReserveClaim::Sender::new_connection : ReserveClaim::Sender::connection, last_pop_};
+  run.reserve = {is_new ? ReserveClaim::Sender::new_connection : ReserveClaim::Sender::connection,
+                 *services.jobs_out_bytes};
   const CostLimits limits{
       .is_large = run.is_large,
       .may_take_long = !run.is_large || !writes || api_key == nullptr || api_key->allows_somewhere(Right::script),
@@ -414,10 +415,14 @@ void Runner::finish(Advance& state) {
   state.keep_first(run.steps_done);
   if (run.ends_input) session_.presence.note_gone(false);
   state.progress.has_overdrawn = run.reserve.has_overdrawn;
-  if (run.reserve.pop != ReserveClaim::Pop::none) last_pop_->set(run.reserve.popped_bytes);
+  if (run.reserve.pop != ReserveClaim::Pop::none) note_last_pop(run.reserve.popped_bytes);
   if (run.newest != Tick()) written_bytes_ += run.argument_bytes;
   for (std::string& error : run.meter.answered_refusals) note_refusal(std::move(error));
   if (!run.ticket) take_answers(run, state.out);
+}
+
+void Runner::note_last_pop(std::size_t bytes) noexcept {
+  if (bytes != last_pop_bytes_) *session_.services.jobs_out_bytes += bytes - std::exchange(last_pop_bytes_, bytes);
 }
 
 void Runner::take_answers(Run& run, std::string& out) {

@@ -26,10 +26,10 @@ void append_answers(std::string& out, std::string& answers);
 class Runner {
  public:
   // `session` must outlive it.
-  explicit Runner(Session& session)
-      : session_(session), last_pop_(std::make_shared<LastPop>(session.services.last_pops)) {}
+  explicit Runner(Session& session) noexcept : session_(session) {}
   Runner(const Runner&) = delete;
   Runner& operator=(const Runner&) = delete;
+  ~Runner() { note_last_pop(0); }
 
   struct Progress {
     std::shared_ptr<Run> rest;  // null: `run` had no more steps
@@ -90,10 +90,11 @@ class Runner {
   Task<bool> pause_or_refuse(Advance& state);
   Task<bool> catch_up_and_finish(Advance& state);
   void finish(Advance& state);
+  void note_last_pop(std::size_t bytes) noexcept;
   void audit_scripts(const Run& run);
 
   Session& session_;
-  const std::shared_ptr<LastPop> last_pop_;
+  std::size_t last_pop_bytes_ = 0;
   std::size_t written_bytes_ = 0;  // These are the arguments of all writes so far.
   std::size_t read_bytes_ = uncounted_answer_bytes;  // An ordinary attempt that only reads may load this much.
   std::optional<WaiterLines::Announcement> announcement_;

@@ -11,7 +11,6 @@
 
 #include "access/access.h"
 #include "access/restore_hint.h"
-#include "core/last_pop.h"
 #include "ports/feed.h"
 #include "resp/scripts/running_scripts.h"
 #include "resp/scripts/script_store.h"
@@ -63,7 +62,8 @@ struct Services {
   std::shared_ptr<SpareCursors> spare_cursors = std::make_shared<SpareCursors>();
   std::shared_ptr<Microseconds> microseconds = std::make_shared<Microseconds>();
   std::shared_ptr<RunningScripts> running_scripts = std::make_shared<RunningScripts>();
-  std::shared_ptr<LastPop::Sum> last_pops = std::make_shared<LastPop::Sum>(0);
+  // See ReserveClaim::jobs_out_bytes.
+  std::shared_ptr<std::atomic<std::size_t>> jobs_out_bytes = std::make_shared<std::atomic<std::size_t>>(0);
   std::shared_ptr<PopGate> pop_gate = std::make_shared<PopGate>();
 };
 

@@ -3,12 +3,6 @@
 #include <algorithm>
 
 namespace armazem::rocks {
-namespace {
-
-// A taking leaves room for all jobs that are out, and this much for what else their workers write.
-constexpr std::uint64_t workers_bytes = std::uint64_t{2} << 20;
-
-}  // namespace
 
 ReservePass::ReservePass(WriteSpace& space, ReserveRules& rules, const Batch& batch, BatchResult& result,
                          Deadline deadline, MonotonicTime now)
@@ -49,10 +43,9 @@ Room ReservePass::claim_room(std::uint32_t item, const Footprint& footprint) {
   if (admission == ReserveRules::Admission::refused) return Room::refused;
   const bool is_delete = footprint.kind() == Footprint::Kind::removal && footprint.growth() <= 0;
   std::uint64_t kept_free_bytes = is_delete ? 0 : deletes_bytes;
-  // The next pop must see this one, although its connection has no answer yet.
-  if (claim.pop != ReserveClaim::Pop::none && claim.last_pop) claim.last_pop->set(claim.popped_bytes);
-  if (ReserveRules::is_taking(footprint, claim))
-    kept_free_bytes = deletes_bytes + workers_bytes + copies_on_disk * claim.jobs_out_bytes();
+  if (ReserveRules::is_taking(footprint, claim)) {
+    kept_free_bytes = deletes_bytes + copies_on_disk * claim.popped_bytes + rules_.room_for_others(claim.popped_bytes);
+  }
   const auto growth = static_cast<std::uint64_t>(std::max<std::int64_t>(footprint.growth(), 0));
   const Room room = find_room(item, copies_on_disk * growth + kept_free_bytes);
   if (room != Room::granted) return room;
@@ -75,14 +68,11 @@ void ReservePass::turn_away(std::uint32_t item, Room room) {
     result_.outcomes[item] = refused_outcome();
   } else {
     result_.endings[item - batch_.mutations.size()] = room == Room::coming ? Ending::postponed : Ending::refused;
-    const ReserveClaim& claim = transaction_at(item)->reserve;
-    if (claim.pop != ReserveClaim::Pop::none) {
-      if (claim.last_pop)
-        claim.last_pop->set(0);  // Otherwise the finished jobs of paused workers would prolong the pause.
-      if (room == Room::refused) ++refused_pops_;
-    } else if (room == Room::refused &&
-               space_.disk().writable_bytes() < workers_bytes / 2 + copies_on_disk * claim.jobs_out_bytes()) {
-      space_.note_exhaustion();
+    if (room != Room::refused) return;
+    if (transaction_at(item)->reserve.pop != ReserveClaim::Pop::none) {
+      ++refused_pops_;
+    } else {
+      space_.note_refusal(space_.disk().writable_bytes());
     }
   }
 }

@@ -8,6 +8,10 @@ namespace {
 
 // Beside a flood of rewrites, this leaves room for many smaller ones, such as heartbeats and the last page of a queue.
 constexpr std::int64_t margin_per_replaced_byte = 128;
+// Nobody knows how many jobs are out. A taking leaves room for many of its own size, and for what else their workers write.
+constexpr std::uint64_t room_per_popped_byte = 64;
+constexpr std::uint64_t workers_bytes_min = std::uint64_t{2} << 20;
+constexpr std::int64_t workers_bytes_max = std::int64_t{16} << 20;
 
 }  // namespace
 
@@ -15,6 +19,11 @@ constexpr std::int64_t margin_per_replaced_byte = 128;
 bool ReserveRules::is_taking(const Footprint& footprint, const ReserveClaim& claim) noexcept {
   using Pop = ReserveClaim::Pop;
   return claim.pop == Pop::in_pipeline || (claim.pop != Pop::none && !footprint.keeps_track());
+}
+
+std::uint64_t ReserveRules::room_for_others(std::uint64_t popped_bytes) const noexcept {
+  const auto bytes_max = static_cast<std::uint64_t>(std::min(reserve_ / 8, workers_bytes_max));
+  return std::max(workers_bytes_min, std::min(room_per_popped_byte * popped_bytes, bytes_max));
 }
 
 ReserveRules::Admission ReserveRules::judge(const Footprint& footprint, const ReserveClaim& claim,
@@ -46,7 +55,7 @@ ReserveRules::Admission ReserveRules::judge(const Footprint& footprint, const Re
   const std::int64_t used = footprint.has_keys() ? used_shares() + margin : sums.shares;
   if (kind != Footprint::Kind::push && used + growth <= share_of(kind, claim.sender)) return Admission::admitted;
   if (claim.sender == Sender::other) return Admission::refused;
-  const auto jobs_out_bytes = static_cast<std::int64_t>(claim.jobs_out_bytes());
+  const auto jobs_out_bytes = static_cast<std::int64_t>(claim.jobs_out_bytes);
   // What adds no data needs the overdraft only until the next compaction, so it needs no pop.
   const bool is_open = now < open_until_ || jobs_out_bytes > 0 || footprint.growth() <= 0;
   return admits_overdraft(growth, jobs_out_bytes - margin, is_open, now) ? Admission::overdrawn : Admission::refused;

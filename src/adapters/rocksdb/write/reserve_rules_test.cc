@@ -13,12 +13,6 @@ using Pop = ReserveClaim::Pop;
 using Sender = ReserveClaim::Sender;
 using namespace std::chrono_literals;
 
-ReserveClaim with_jobs_out(std::size_t bytes) {
-  ReserveClaim claim{Sender::connection, std::make_shared<LastPop>(std::make_shared<LastPop::Sum>(0))};
-  claim.last_pop->set(bytes);
-  return claim;
-}
-
 struct KeyChange {
   std::optional<ValueOutline> before;
   std::optional<ValueOutline> after;
@@ -201,7 +195,7 @@ TEST_F(FullDisk, WorkersThatKeepUpAreNotPaused) {
 TEST_F(FullDisk, AJobReturnsAfterAnyTimeWhileItsConnectionIsOpen) {
   EXPECT_TRUE(takes());
   now_ += 1h;
-  EXPECT_EQ(write(footprint({push}), with_jobs_out(100)), Admission::overdrawn);
+  EXPECT_EQ(write(footprint({push}), {Sender::connection, 100}), Admission::overdrawn);
 }
 
 TEST_F(FullDisk, AWriteThatCanNeverFitPausesNothing) {
@@ -226,10 +220,10 @@ TEST_F(FullDisk, WithLittleSpaceTheRoomsTogetherTakeAboutHalfOfIt) {
 
 TEST_F(FullDisk, TheRoomGrowsByTheJobsThatAreOutUpToHalfOfTheReserve) {
   EXPECT_TRUE(takes());
-  EXPECT_EQ(write(footprint({push}, 7'001), with_jobs_out(1'000)), Admission::refused);
-  EXPECT_EQ(write(footprint({push}, 7'000), with_jobs_out(1'000)), Admission::overdrawn);
-  EXPECT_EQ(write(footprint({push}, 9'001), with_jobs_out(30'000)), Admission::refused);
-  EXPECT_EQ(write(footprint({push}, 9'000), with_jobs_out(30'000)), Admission::overdrawn);
+  EXPECT_EQ(write(footprint({push}, 7'001), {Sender::connection, 1'000}), Admission::refused);
+  EXPECT_EQ(write(footprint({push}, 7'000), {Sender::connection, 1'000}), Admission::overdrawn);
+  EXPECT_EQ(write(footprint({push}, 9'001), {Sender::connection, 30'000}), Admission::refused);
+  EXPECT_EQ(write(footprint({push}, 9'000), {Sender::connection, 30'000}), Admission::overdrawn);
 }
 
 TEST_F(FullDisk, ABlockingPopOfASortedSetGoesOnWhileItsShareHasRoom) {
