@@ -3,6 +3,12 @@
 #include <algorithm>
 
 namespace armazem::rocks {
+namespace {
+
+// A taking leaves at least the room for its own job, and this much for what else its worker writes.
+constexpr std::uint64_t workers_bytes = std::uint64_t{2} << 20;
+
+}  // namespace
 
 ReservePass::ReservePass(WriteSpace& space, ReserveRules& rules, const Batch& batch, BatchResult& result,
                          Deadline deadline, MonotonicTime now)
@@ -44,7 +50,8 @@ Room ReservePass::claim_room(std::uint32_t item, const Footprint& footprint) {
   const bool is_delete = footprint.kind() == Footprint::Kind::removal && footprint.growth() <= 0;
   std::uint64_t kept_free_bytes = is_delete ? 0 : deletes_bytes;
   if (ReserveRules::is_taking(footprint, claim)) {
-    kept_free_bytes = deletes_bytes + copies_on_disk * claim.popped_bytes + rules_.room_for_others(claim.popped_bytes);
+    const std::uint64_t own_bytes = workers_bytes + copies_on_disk * claim.popped_bytes;
+    kept_free_bytes = deletes_bytes + std::max(own_bytes, rules_.room_for_jobs_out(claim.popped_bytes));
   }
   const auto growth = static_cast<std::uint64_t>(std::max<std::int64_t>(footprint.growth(), 0));
   const Room room = find_room(item, copies_on_disk * growth + kept_free_bytes);

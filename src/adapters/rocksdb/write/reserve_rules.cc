@@ -8,10 +8,9 @@ namespace {
 
 // Beside a flood of rewrites, this leaves room for many smaller ones, such as heartbeats and the last page of a queue.
 constexpr std::int64_t margin_per_replaced_byte = 128;
-// Nobody knows how many jobs are out. A taking leaves room for many of its own size, and for what else their workers write.
+// Nobody knows how many jobs are out. A taking leaves room for many of its own size.
 constexpr std::uint64_t room_per_popped_byte = 64;
-constexpr std::uint64_t workers_bytes_min = std::uint64_t{2} << 20;
-constexpr std::int64_t workers_bytes_max = std::int64_t{16} << 20;
+constexpr std::int64_t room_for_jobs_out_max = std::int64_t{16} << 20;
 
 }  // namespace
 
@@ -21,9 +20,9 @@ bool ReserveRules::is_taking(const Footprint& footprint, const ReserveClaim& cla
   return claim.pop == Pop::in_pipeline || (claim.pop != Pop::none && !footprint.keeps_track());
 }
 
-std::uint64_t ReserveRules::room_for_others(std::uint64_t popped_bytes) const noexcept {
-  const auto bytes_max = static_cast<std::uint64_t>(std::min(reserve_ / 8, workers_bytes_max));
-  return std::max(workers_bytes_min, std::min(room_per_popped_byte * popped_bytes, bytes_max));
+std::uint64_t ReserveRules::room_for_jobs_out(std::uint64_t popped_bytes) const noexcept {
+  const auto bytes_max = static_cast<std::uint64_t>(std::min(reserve_ / 8, room_for_jobs_out_max));
+  return std::min(room_per_popped_byte * popped_bytes, bytes_max);
 }
 
 ReserveRules::Admission ReserveRules::judge(const Footprint& footprint, const ReserveClaim& claim,
