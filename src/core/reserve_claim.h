@@ -18,9 +18,10 @@ struct ReserveClaim {
 
   Sender sender = Sender::other;
   std::size_t jobs_out_bytes = 0;  // This is the sum of the last pops of all open connections.
-  // Each pass sets these two.
+  // Each pass sets these three.
   Pop pop = Pop::none;
   std::size_t popped_bytes = 0;  // This is the size of the answers of its pops.
+  std::size_t largest_job_bytes = 0;  // This is the longest string in them.
   bool has_overdrawn = false;  // The store sets it. The sender should then slow down.
 };
 

@@ -129,9 +129,12 @@ def test_so_does_one_that_was_taken_before_a_restart(serve, connect_redis, end):
 
 
 @pytest.mark.parametrize("take", [("RPOP", "jobs"), ("BRPOP", "jobs", 1)])
-def test_so_does_a_job_that_is_larger_than_the_overdraft(serve, connect_redis, take):
+def test_so_does_a_job_that_is_larger_than_the_overdraft(serve, disk, connect_redis, take):
     job = os.urandom(26 * MiB)
-    redis = connect_redis(serve(jobs=[job]))
+    server = serve(free=None, jobs=[job])
+    server.stop()
+    leave_free(disk, 120 * MiB)  # A running server could be flushing, and change the free space meanwhile.
+    redis = connect_redis(server.start())
     assert not is_error(redis(*take))
     assert redis("LPUSH", "jobs", job) == 1
 
@@ -368,6 +371,11 @@ def test_a_list_drains_with_20_mib_free(serve, connect_redis):
     assert [redis("BLPOP", "jobs", 2) for _ in range(200)] == [[b"jobs", JOB]] * 200
 
 
+def test_so_it_does_with_many_jobs_in_one_pop(serve, connect_redis):
+    job = b"$9999999\r\n" + JOB
+    assert connect_redis(serve(free=20 * MiB, jobs=[job] * 500))("LPOP", "jobs", 500) == [job] * 500
+
+
 @pytest.mark.slow
 def test_so_does_a_large_one_whose_worker_keeps_copies_of_its_jobs(serve, disk, connect_redis):
     """The copies reach the tables, and a compaction with the list has no room."""
@@ -419,6 +427,17 @@ def test_pops_leave_room_for_all_jobs_that_are_out(serve, disk, connect_redis, i
     assert len(jobs) > 1
     returned = [connect_redis(server)("HSET", "running", number, job) for number, job in enumerate(jobs)]
     assert returned == [1] * len(jobs)
+
+
+def test_so_they_do_for_the_small_jobs_of_many_workers(serve, disk, connect_redis):
+    server = serve(free=None, jobs=[os.urandom(100_000) for _ in range(100)])
+    server.stop()
+    leave_free(disk, 20 * MiB)
+    server.start()
+    answers = [connect_redis(server)("RPOP", "jobs") for _ in range(100)]
+    jobs = [answer for answer in answers if not is_error(answer, "TRYAGAIN")]
+    assert len(jobs) > 10
+    assert connect_redis(server)("RPUSH", "jobs", *jobs) == 100
 
 
 def test_idle_workers_hold_no_other_queue_up(serve, disk, connect_redis):

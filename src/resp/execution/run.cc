@@ -1,6 +1,7 @@
 #include "resp/execution/run.h"
 
 #include <algorithm>
+#include <charconv>
 #include <iterator>
 #include <numeric>
 #include <utility>
@@ -45,6 +46,19 @@ bool has_string(std::string_view answer) noexcept {
     if (answer[line] == '$' && !answer.substr(line).starts_with("$-1")) return true;
   }
   return false;
+}
+
+// It skips each string by its length, so users' bytes cannot change the result.
+std::size_t longest_string_bytes(std::string_view answer) noexcept {
+  std::size_t longest = 0;
+  for (std::size_t line = 0; line < answer.size();) {
+    const std::size_t end = std::min(answer.find('\n', line), answer.size());
+    std::size_t bytes = 0;
+    if (answer[line] == '$') std::from_chars(answer.data() + line + 1, answer.data() + end, bytes);
+    longest = std::max(longest, bytes);
+    line = end + 1 + bytes;
+  }
+  return longest;
 }
 
 // It is true if the unit only removes members, or if it removes something and answers with data.
@@ -121,14 +135,15 @@ void Run::end_unit(TransactionView& view, Step& step, std::size_t answer_start, 
   const std::string_view answer = std::string_view(answers).substr(answer_start);
   // A capped list is trimmed beside a push, and hands out nothing.
   const bool reads_and_trims = effects_.has_trimmed && !effects_.writes_more && has_string(answer);
-  if (effects_.has_popped || reads_and_trims) note_pop(answer.size());
+  if (effects_.has_popped || reads_and_trims) note_pop(answer);
 }
 
-void Run::note_pop(std::size_t answer_bytes) noexcept {
+void Run::note_pop(std::string_view answer) noexcept {
   using Pop = ReserveClaim::Pop;
   reserve.pop = blocking ? Pop::blocking : Pop::single;
   if (has_several_units()) reserve.pop = Pop::in_pipeline;
-  reserve.popped_bytes += answer_bytes;
+  reserve.popped_bytes += answer.size();
+  reserve.largest_job_bytes = std::max(reserve.largest_job_bytes, longest_string_bytes(answer));
 }
 
 bool Run::is_within_limits(TransactionView& view) {

@@ -119,7 +119,7 @@ class Run final : public Transaction {
   [[nodiscard]] Dropped dropped() const noexcept;
   // Commits the unit whose answer begins at this position, unless it only looks or is a pop that nobody would get.
   void end_unit(TransactionView& view, Step& step, std::size_t answer_start, bool drops_pops);
-  void note_pop(std::size_t answer_bytes) noexcept;
+  void note_pop(std::string_view answer) noexcept;
 
   UnitEffects effects_;
 };

@@ -51,7 +51,7 @@ Room ReservePass::claim_room(std::uint32_t item, const Footprint& footprint) {
   std::uint64_t kept_free_bytes = is_delete ? 0 : deletes_bytes;
   if (ReserveRules::is_taking(footprint, claim)) {
     const std::uint64_t own_bytes = workers_bytes + copies_on_disk * claim.popped_bytes;
-    kept_free_bytes = deletes_bytes + std::max(own_bytes, rules_.room_for_jobs_out(claim.popped_bytes));
+    kept_free_bytes = deletes_bytes + std::max(own_bytes, rules_.room_for_jobs_out(claim));
   }
   const auto growth = static_cast<std::uint64_t>(std::max<std::int64_t>(footprint.growth(), 0));
   const Room room = find_room(item, copies_on_disk * growth + kept_free_bytes);

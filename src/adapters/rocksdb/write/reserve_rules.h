@@ -43,8 +43,8 @@ class ReserveRules {
   explicit ReserveRules(std::uint64_t reserve_bytes) noexcept : reserve_(static_cast<std::int64_t>(reserve_bytes)) {}
 
   [[nodiscard]] static bool is_taking(const Footprint& footprint, const ReserveClaim& claim) noexcept;
-  // Returns what a taking of this size must leave free on the disk for all jobs that may be out.
-  [[nodiscard]] std::uint64_t room_for_jobs_out(std::uint64_t popped_bytes) const noexcept;
+  // Returns what a taking must leave free on the disk for all jobs that may be out.
+  [[nodiscard]] std::uint64_t room_for_jobs_out(const ReserveClaim& claim) const noexcept;
   // `writable_bytes` is what the disk can really take. Call `charge` if the transaction is then written.
   [[nodiscard]] Admission judge(const Footprint& footprint, const ReserveClaim& claim, std::uint64_t writable_bytes,
                                 MonotonicTime now) noexcept;
