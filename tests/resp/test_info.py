@@ -191,6 +191,23 @@ def test_dbsize_may_take_longer_than_one_call_to_the_store(start_server: Start, 
 
 
 @pytest.mark.slow
+def test_a_plain_info_does_not_wait_for_slow_reads(start_server: Start, connect_redis: Connect) -> None:
+    """Sidekiq sends it at its start, and exits if it times out."""
+    server = start_server(*REDIS_PORT)
+    with RespConnection(server.redis_address) as redis:
+        fill(redis, map(str, range(5000)))
+    server.stop()
+    first, second = connect_redis(server.restart()), connect_redis(server)
+    with slow_reads(server, 60_000) as has_begun:
+        for redis in first, second:
+            figures = info(redis)
+            assert "# Keyspace" not in figures
+            assert figures["armazem_key_counts_complete"] == "0"
+        assert has_begun()
+    until(lambda: key_counts(info(first)) == {0: 5000}, 30, "the count goes on")
+
+
+@pytest.mark.slow
 def test_a_store_that_refuses_writes_shows(start_server: Start, connect_redis: Connect) -> None:
     assert info(connect_redis(start_server(*REDIS_PORT)))["aof_last_write_status"] == "ok"
     redis = connect_redis(start_server(*REDIS_PORT, "--store-reserve", "1024GiB"))

@@ -16,6 +16,7 @@ constexpr std::size_t census_page_bytes_max = std::size_t{1} << 20;
 constexpr std::uint64_t refresh_bytes_max = std::uint64_t{6} << 20;
 // After this time, a refresh reads only one page of each further database.
 constexpr std::chrono::milliseconds refresh_time_max{500};
+constexpr std::chrono::seconds brief_wait{1};
 // A page ends after this time, also if it has met only deleted keys. So does a turn of the background.
 constexpr std::chrono::milliseconds census_step_time{20};
 constexpr std::chrono::seconds census_page_timeout{10};
@@ -131,6 +132,33 @@ Task<void> KeyCensus::refresh(Effort effort, Deadline deadline) {
   note_refresh(begun, now + std::clamp(pause_after_count * (now - begun), recent_time_min, recent_time_max));
 }
 
+Task<void> KeyCensus::refresh_briefly(Effort effort, Deadline deadline) {
+  Executor& executor = co_await this_executor();
+  OneShot<bool> released;
+  bool is_first = false;
+  {
+    const MutexLock lock(mutex_);
+    waiters_.push_back(&released);
+    is_first = !wait_ends_;
+    if (is_first) wait_ends_ = time_.now() + brief_wait;
+  }
+  if (is_first) refreshes_.start(executor, refresh_for_waiters(effort, deadline));
+  co_await released.value();
+}
+
+Task<void> KeyCensus::refresh_for_waiters(Effort effort, Deadline deadline) {
+  co_await refresh(effort, deadline);
+  Wakeups woken;
+  const MutexLock lock(mutex_);
+  wait_ends_.reset();
+  release_waiters(woken);
+}
+
+void KeyCensus::release_waiters(Wakeups& woken) {
+  for (OneShot<bool>* const waiter : waiters_) waiter->deliver(true, woken);
+  waiters_.clear();
+}
+
 Task<void> KeyCensus::count_small_databases(Effort effort, Deadline deadline) {
   const std::uint64_t bytes_max =
       effort == Effort::quick ? refresh_bytes_max : std::numeric_limits<std::uint64_t>::max();
@@ -200,9 +228,11 @@ void KeyCensus::note_refresh(std::optional<MonotonicTime> ended_one_begun, Monot
 // ---- in the background
 
 void KeyCensus::tick(TaskScope& scope, MonotonicTime now) {
-  if (now < next_turn_) return;
   {
+    Wakeups woken;
     const MutexLock lock(mutex_);
+    if (wait_ends_ && now >= *wait_ends_) release_waiters(woken);
+    if (now < next_turn_) return;
     for (std::size_t i = 0; i < walks_.size(); ++i) {
       Database& database = databases_[i];
       if (walks_[i] || !database.is_large || !database.is_wanted || now < database.rests_until) continue;

@@ -12,7 +12,9 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
+#include "async/event.h"
 #include "async/line.h"
 #include "async/scope.h"
 #include "core/mutex.h"
@@ -40,6 +42,8 @@ class KeyCensus {
   enum class Effort : std::uint8_t { quick, thorough };
   // Counts the small databases again. Concurrent calls share the work. If the store fails, the old counts stay.
   Task<void> refresh(Effort effort, Deadline deadline);
+  // It waits about a second for a refresh, which then goes on alone. So slow reads let no connecting client time out.
+  Task<void> refresh_briefly(Effort effort, Deadline deadline);
   // Whether a client that did not ask for the keyspace by name should get the counts as they are.
   [[nodiscard]] bool is_recent() const;
   // It also asks for a new count of the large databases whose count is old for their size.
@@ -79,6 +83,8 @@ class KeyCensus {
   Task<std::optional<std::array<bool, redis_databases>>> find_used_databases(std::uint64_t& read_bytes,
                                                                              Deadline deadline);
   Task<void> count_small_databases(Effort effort, Deadline deadline);
+  Task<void> refresh_for_waiters(Effort effort, Deadline deadline);
+  void release_waiters(Wakeups& woken) REQUIRES(mutex_);
   Task<void> take_turn();
   bool publish(const Walk& walk);
   void leave_to_background(int database);
@@ -101,6 +107,10 @@ class KeyCensus {
   std::array<Database, redis_databases> databases_ GUARDED_BY(mutex_);
   std::optional<MonotonicTime> refresh_begun_ GUARDED_BY(mutex_);  // It is that of the last one that ended.
   MonotonicTime recent_until_ GUARDED_BY(mutex_) = MonotonicTime::min();
+  // The callers of `refresh_briefly` share one refresh. The time is set while that runs.
+  std::vector<OneShot<bool>*> waiters_ GUARDED_BY(mutex_);
+  std::optional<MonotonicTime> wait_ends_ GUARDED_BY(mutex_);
+  BackgroundTasks refreshes_;  // It comes last, because its destructor waits for that refresh.
 };
 
 }  // namespace armazem::resp

@@ -258,10 +258,14 @@ Task<void> count_keys_for_info(Session& session, Arguments arguments) {
   const bool is_named = names_section(arguments, "keyspace");
   const bool needs_counts = is_named || (asks_for_default(arguments) && !census.is_recent());
   if (!needs_counts || !may_see_figures(reader_of(session))) co_return;
-  const bool is_quick = session.services.has_quick_info && !is_named;
-  co_await census.refresh(is_quick ? KeyCensus::Effort::quick : KeyCensus::Effort::thorough,
-                          Deadline::after(MonotonicClock::now(), session.services.transactor.store_timeout()));
-  if (is_named) census.want_all();
+  using Effort = KeyCensus::Effort;
+  const Deadline deadline = Deadline::after(MonotonicClock::now(), session.services.transactor.store_timeout());
+  if (is_named) {
+    co_await census.refresh(Effort::thorough, deadline);
+    census.want_all();
+  } else {
+    co_await census.refresh_briefly(session.services.has_quick_info ? Effort::quick : Effort::thorough, deadline);
+  }
 }
 
 std::string info_sections_text(const InfoReader& reader, Arguments arguments) {
