@@ -95,14 +95,21 @@ def test_jobs_move_although_others_have_used_up_their_parts(
 
 
 @pytest.mark.usefixtures("owns_process")
-@pytest.mark.parametrize("free", [pytest.param(120 * MiB, id="120 MiB"), pytest.param(20 * MiB, id="20 MiB")])
+@pytest.mark.parametrize(
+    ("free", "job_bytes"),
+    [
+        pytest.param(120 * MiB, 60_000, id="120 MiB"),
+        pytest.param(36 * MiB, 60_000, id="36 MiB"),
+        pytest.param(20 * MiB, 2_000, id="20 MiB"),
+    ],
+)
 @pytest.mark.parametrize("library", ALL_LIBRARIES)
-def test_workers_without_producers_finish_all_jobs_and_retries(start_server, tmp_path, library, free):
+def test_workers_without_producers_finish_all_jobs_and_retries(start_server, tmp_path, library, free, job_bytes):
     jobs = 300
     (tmp_path / "disk").mkdir()
     with small_disk(tmp_path / "disk", DISK_BYTES // 1024) as disk, contextlib.ExitStack() as stack:
         server = start_server(*REDIS_PORT, data=disk.folder / "data", prefix=disk.enter)
-        variables = {"CELERY_DEFAULTS": "1", "PADDING_BYTES": "60000"}
+        variables = {"CELERY_DEFAULTS": "1", "PADDING_BYTES": str(job_bytes)}
         application = Application(library, Endpoint(*server.redis_address), tmp_path, stack, **variables)
         application.worker.terminate()
         application.worker.wait(SILENCE_SECONDS)
@@ -117,6 +124,27 @@ def test_workers_without_producers_finish_all_jobs_and_retries(start_server, tmp
         application.restart_worker()
         application.await_count(application.done, jobs)
         assert not application.missing()
+
+
+@pytest.mark.usefixtures("owns_process")
+def test_a_fan_out_of_celery_that_outgrows_the_reserve_pauses_and_loses_no_task(start_server, tmp_path):
+    """Each of the first 100 tasks adds ten more, which wait behind the others."""
+    (tmp_path / "disk").mkdir()
+    with small_disk(tmp_path / "disk", DISK_BYTES // 1024) as disk, contextlib.ExitStack() as stack:
+        server = start_server(*REDIS_PORT, data=disk.folder / "data", prefix=disk.enter)
+        variables = {"CELERY_DEFAULTS": "1", "PADDING_BYTES": "60000"}
+        application = Application("celery", Endpoint(*server.redis_address), tmp_path, stack, **variables)
+        application.worker.terminate()
+        application.worker.wait(SILENCE_SECONDS)
+        application.order(range(0, 1000, 10), "fan-out")
+        until(lambda: len(application.added) == 100, SILENCE_SECONDS, "the tasks are added")
+        (disk.seen / "ballast").write_bytes(bytes(shutil.disk_usage(disk.seen).free - 120 * MiB))
+
+        application.restart_worker()
+        paused = "armazem_store_paused_pops_total"
+        until(lambda: fetch_metrics(server.address).value(paused), 300, "pops pause", every=0.2)
+        (disk.seen / "ballast").unlink()
+        application.await_count(application.done, 1000)
 
 
 @pytest.mark.usefixtures("owns_process")

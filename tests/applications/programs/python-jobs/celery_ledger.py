@@ -47,9 +47,19 @@ def note(task, number, plan, _padding):
     append("DONE_FILE", number)
 
 
+def padding_of(number):
+    return f"celery-job-{number}-" + os.urandom(int(os.environ.get("PADDING_BYTES", "0")) // 2).hex()
+
+
+@app.task(name="fan_out")
+def fan_out(first):
+    for number in range(first, first + 10):
+        note.delay(number, "plain", padding_of(number))
+
+
 def add(number, plan="plain"):
-    padding = f"celery-job-{number}-" + os.urandom(int(os.environ.get("PADDING_BYTES", "0")) // 2).hex()
-    last = note.si(number, plan, padding)
+    padding = padding_of(number)
+    last = fan_out.si(int(number)) if plan == "fan-out" else note.si(number, plan, padding)
     job = prepare.si(padding) | last if plan == "chain" else last
     while True:
         try:
