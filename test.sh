@@ -248,9 +248,12 @@ stage_simulation() {
     --seeds) seeds=${2:-}; whole_number "$1" "$seeds" ;;
     *) unknown_option "./test.sh simulation" "$1" --seeds ;;
   esac
+  step_histories
+  simulate "$seeds"
+}
+simulate() {  # simulate SEEDS
   build_release
-  ctests release -R 'Property|Linearizability|PowerLoss'
-  run "simulation of $seeds seeds" step build/release/bin/simulation --seeds "$seeds" --jobs 2
+  run "simulation of $1 seeds" step build/release/bin/simulation --seeds "$1" --jobs 2
   build planted
   run "planted bugs" step build/planted/bin/simulation --planted-bugs tests/simulation/planted_bugs.txt --jobs 2
 }

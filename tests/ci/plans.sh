@@ -11,7 +11,7 @@ steps_of_ci=(check quick contracts slow_cases web_and_clients last_release overl
 whole_steps=(machines docker)
 # The longest come first, so that none is left alone at the end.
 half_steps=(cluster fresh_systems earlier_releases failover current backlogs applications workers faults operator archive asan tsan
-  quick slow_cases extras overlapping_faults web_and_clients other_setups contracts scripts deploy)
+  quick slow_cases extras overlapping_faults web_and_clients other_setups contracts scripts deploy histories)
 idle_steps=(sanitizer_builds simulation linters)
 steps_of_all=("${whole_steps[@]}" "${half_steps[@]}" "${idle_steps[@]}")
 step_seconds_max=$((2 * 3600))  # CTest then takes the step for hung, and kills it.
@@ -101,9 +101,11 @@ step_other_setups() {
   wait_for_cluster
   through_nginx "client libraries on the cluster" tests/clients -m "not installs"
 }
+# These tests have deadlines, so they must not run with the idle priority of the simulation.
+step_histories() { build_release; ctests release -R 'Property|Linearizability|PowerLoss'; }
 # The stage also fails if a path is too rare, so its seeds are fixed. These others change with each commit.
 step_simulation() {
-  stage_simulation
+  simulate 100000
   run "simulation of 10000 new seeds" step build/release/bin/simulation --first $((100001 + ${ARMAZEM_TEST_SEED:-0})) \
     --seeds 10000 --jobs 2 --no-progress
 }
