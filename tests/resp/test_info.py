@@ -208,6 +208,23 @@ def test_a_plain_info_does_not_wait_for_slow_reads(start_server: Start, connect_
 
 
 @pytest.mark.slow
+def test_a_count_that_began_before_a_flush_shows_no_deleted_key(start_server: Start, connect_redis: Connect) -> None:
+    server = start_server(*REDIS_PORT, "--redis-allow-flush")
+    monitor, redis = connect_redis(server), connect_redis(server)
+    for database in range(1, 9):
+        monitor("SELECT", database)
+        fill(monitor, map(str, range(9000)))
+    for _ in range(10):
+        fill(redis, map(str, range(50)))
+        assert key_counts(info(redis, "keyspace"))[0] == 50
+        redis.pipeline([("SELECT", 15), ("FLUSHDB",), ("SELECT", 0)])  # Now the next plain INFO counts.
+        monitor.send(encode("INFO"))
+        assert redis("FLUSHDB") == "OK"
+        assert 0 not in key_counts(info(redis))
+        monitor.read()
+
+
+@pytest.mark.slow
 def test_a_store_that_refuses_writes_shows(start_server: Start, connect_redis: Connect) -> None:
     assert info(connect_redis(start_server(*REDIS_PORT)))["aof_last_write_status"] == "ok"
     redis = connect_redis(start_server(*REDIS_PORT, "--store-reserve", "1024GiB"))

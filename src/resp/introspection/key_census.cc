@@ -16,6 +16,7 @@ constexpr std::size_t census_page_bytes_max = std::size_t{1} << 20;
 constexpr std::uint64_t refresh_bytes_max = std::uint64_t{6} << 20;
 // After this time, a refresh reads only one page of each further database.
 constexpr std::chrono::milliseconds refresh_time_max{500};
+// Libraries send a plain INFO when they connect, and some give up after a few seconds.
 constexpr std::chrono::seconds brief_wait{1};
 // A page ends after this time, also if it has met only deleted keys. So does a turn of the background.
 constexpr std::chrono::milliseconds census_step_time{20};
@@ -93,8 +94,9 @@ void KeyCensus::note_flush(int database) {
   const MutexLock lock(mutex_);
   Database& emptied = databases_[static_cast<std::size_t>(database)];
   emptied.is_large = emptied.is_very_large = false;
-  emptied.rests_until = recent_until_ = MonotonicTime::min();
-  emptied.flushed = time_.now();
+  emptied.rests_until = MonotonicTime::min();
+  emptied.flushed = last_flush_ = time_.now();
+  if (emptied.count) emptied.count = Count{.begun = emptied.flushed};
 }
 
 KeyCensus::Counts KeyCensus::counts() {
@@ -132,31 +134,35 @@ Task<void> KeyCensus::refresh(Effort effort, Deadline deadline) {
   note_refresh(begun, now + std::clamp(pause_after_count * (now - begun), recent_time_min, recent_time_max));
 }
 
-Task<void> KeyCensus::refresh_briefly(Effort effort, Deadline deadline) {
+Task<void> KeyCensus::refresh_briefly(Effort effort, std::chrono::milliseconds store_timeout) {
   Executor& executor = co_await this_executor();
   OneShot<bool> released;
-  bool is_first = false;
+  bool is_served = false;
   {
     const MutexLock lock(mutex_);
-    waiters_.push_back(&released);
-    is_first = !wait_ends_;
-    if (is_first) wait_ends_ = time_.now() + brief_wait;
+    waiters_.push_back({time_.now(), &released});
+    is_served = std::exchange(serves_waiters_, true);
   }
-  if (is_first) refreshes_.start(executor, refresh_for_waiters(effort, deadline));
+  if (!is_served) refreshes_.start(executor, refresh_for_waiters(effort, store_timeout));
   co_await released.value();
 }
 
-Task<void> KeyCensus::refresh_for_waiters(Effort effort, Deadline deadline) {
-  co_await refresh(effort, deadline);
-  Wakeups woken;
-  const MutexLock lock(mutex_);
-  wait_ends_.reset();
-  release_waiters(woken);
+// A refresh serves only those who asked before it began, because it may miss what the others have written.
+Task<void> KeyCensus::refresh_for_waiters(Effort effort, std::chrono::milliseconds store_timeout) {
+  for (bool goes_on = true; goes_on;) {
+    const MonotonicTime begun = time_.now();
+    co_await refresh(effort, Deadline::after(begun, store_timeout));
+    Wakeups woken;
+    const MutexLock lock(mutex_);
+    release_waiters(begun, woken);
+    goes_on = serves_waiters_ = !waiters_.empty();
+  }
 }
 
-void KeyCensus::release_waiters(Wakeups& woken) {
-  for (OneShot<bool>* const waiter : waiters_) waiter->deliver(true, woken);
-  waiters_.clear();
+void KeyCensus::release_waiters(MonotonicTime asked_until, Wakeups& woken) {
+  for (; !waiters_.empty() && waiters_.front().asked <= asked_until; waiters_.pop_front()) {
+    waiters_.front().released->deliver(true, woken);
+  }
 }
 
 Task<void> KeyCensus::count_small_databases(Effort effort, Deadline deadline) {
@@ -208,10 +214,10 @@ bool KeyCensus::is_too_large(int database, Effort effort) const {
   return effort == Effort::quick ? known.is_large : known.is_very_large;
 }
 
-// During the first refresh there is nothing to give yet.
+// During the first refresh there is nothing to give yet, and one that began before a flush is void.
 bool KeyCensus::is_recent() const {
   const MutexLock lock(mutex_);
-  return refresh_begun_ && time_.now() < recent_until_;
+  return refresh_begun_ && *refresh_begun_ > last_flush_ && time_.now() < recent_until_;
 }
 
 bool KeyCensus::has_refreshed_since(MonotonicTime time) const {
@@ -231,7 +237,7 @@ void KeyCensus::tick(TaskScope& scope, MonotonicTime now) {
   {
     Wakeups woken;
     const MutexLock lock(mutex_);
-    if (wait_ends_ && now >= *wait_ends_) release_waiters(woken);
+    release_waiters(now - brief_wait, woken);
     if (now < next_turn_) return;
     for (std::size_t i = 0; i < walks_.size(); ++i) {
       Database& database = databases_[i];

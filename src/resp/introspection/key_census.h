@@ -10,9 +10,9 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "async/event.h"
 #include "async/line.h"
@@ -42,15 +42,15 @@ class KeyCensus {
   enum class Effort : std::uint8_t { quick, thorough };
   // Counts the small databases again. Concurrent calls share the work. If the store fails, the old counts stay.
   Task<void> refresh(Effort effort, Deadline deadline);
-  // It waits about a second for a refresh, which then goes on alone. So slow reads let no connecting client time out.
-  Task<void> refresh_briefly(Effort effort, Deadline deadline);
+  // It is the same, but returns after about a second, and the refresh then goes on alone.
+  Task<void> refresh_briefly(Effort effort, std::chrono::milliseconds store_timeout);
   // Whether a client that did not ask for the keyspace by name should get the counts as they are.
   [[nodiscard]] bool is_recent() const;
   // It also asks for a new count of the large databases whose count is old for their size.
   [[nodiscard]] Counts counts();
   // Asks for a new count of all large databases.
   void want_all();
-  // Call it after a flush. The next refresh then counts this database, also if it was large.
+  // Call it after a flush. It forgets the count, and the next refresh counts this database, also if it was large.
   void note_flush(int database);
 
   // Call it a few times per second.
@@ -77,14 +77,19 @@ class KeyCensus {
     MonotonicTime rests_until = MonotonicTime::min();
     MonotonicTime flushed = MonotonicTime::min();
   };
+  // A caller of `refresh_briefly`.
+  struct Waiter {
+    MonotonicTime asked;
+    OneShot<bool>* released;
+  };
 
   Task<bool> count_page(Walk& walk, Deadline deadline);
   // It may name databases that are empty.
   Task<std::optional<std::array<bool, redis_databases>>> find_used_databases(std::uint64_t& read_bytes,
                                                                              Deadline deadline);
   Task<void> count_small_databases(Effort effort, Deadline deadline);
-  Task<void> refresh_for_waiters(Effort effort, Deadline deadline);
-  void release_waiters(Wakeups& woken) REQUIRES(mutex_);
+  Task<void> refresh_for_waiters(Effort effort, std::chrono::milliseconds store_timeout);
+  void release_waiters(MonotonicTime asked_until, Wakeups& woken) REQUIRES(mutex_);
   Task<void> take_turn();
   bool publish(const Walk& walk);
   void leave_to_background(int database);
@@ -107,10 +112,10 @@ class KeyCensus {
   std::array<Database, redis_databases> databases_ GUARDED_BY(mutex_);
   std::optional<MonotonicTime> refresh_begun_ GUARDED_BY(mutex_);  // It is that of the last one that ended.
   MonotonicTime recent_until_ GUARDED_BY(mutex_) = MonotonicTime::min();
-  // The callers of `refresh_briefly` share one refresh. The time is set while that runs.
-  std::vector<OneShot<bool>*> waiters_ GUARDED_BY(mutex_);
-  std::optional<MonotonicTime> wait_ends_ GUARDED_BY(mutex_);
-  BackgroundTasks refreshes_;  // It comes last, because its destructor waits for that refresh.
+  MonotonicTime last_flush_ GUARDED_BY(mutex_) = MonotonicTime::min();
+  std::deque<Waiter> waiters_ GUARDED_BY(mutex_);  // The oldest comes first.
+  bool serves_waiters_ GUARDED_BY(mutex_) = false;  // It is true while `refresh_for_waiters` runs.
+  BackgroundTasks refreshes_;  // It comes last, because its destructor waits for that task.
 };
 
 }  // namespace armazem::resp
