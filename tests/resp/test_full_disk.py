@@ -379,11 +379,11 @@ def test_so_it_does_with_many_jobs_in_one_pop(serve, connect_redis):
 @pytest.mark.slow
 def test_so_does_a_large_one_whose_worker_keeps_copies_of_its_jobs(serve, disk, connect_redis):
     """The copies reach the tables, and a compaction with the list has no room."""
-    server = serve(free=None, jobs=[os.urandom(8_000) for _ in range(3000)])
+    server = serve(free=None, jobs=[os.urandom(4_000) for _ in range(6000)])
     server.stop()
     leave_free(disk, 20 * MiB)  # A running server could be compacting, and change the free space meanwhile.
     redis = connect_redis(server.start())
-    for number in range(3000):
+    for number in range(6000):
         _, job = redis("BRPOP", "jobs", 1)
         assert redis.pipeline([("HSET", "running", number, job), ("HDEL", "running", number - 12)])[0] == 1
     server.stop()
@@ -429,7 +429,7 @@ def test_pops_leave_room_for_all_jobs_that_are_out(serve, disk, connect_redis, i
     assert returned == [1] * len(jobs)
 
 
-@pytest.mark.parametrize(("free", "size", "taken"), [(18, 100_000, 0), (18, 8_000, 100), (48, 100_000, 100)])
+@pytest.mark.parametrize(("free", "size", "taken"), [(18, 100_000, 0), (20, 4_000, 100), (48, 100_000, 100)])
 def test_so_they_do_for_many_threads_that_share_a_connection(serve, disk, connect_redis, free, size, taken):
     server = serve(free=None, jobs=[os.urandom(size) for _ in range(101)])
     server.stop()
@@ -439,6 +439,17 @@ def test_so_they_do_for_many_threads_that_share_a_connection(serve, disk, connec
     jobs = [answer for answer in answers if not is_error(answer, "TRYAGAIN")]
     assert len(jobs) == taken
     assert not jobs or redis("RPUSH", "jobs", *jobs) == 101
+
+
+def test_so_they_do_for_the_batches_of_many_workers(serve, disk, connect_redis):
+    server = serve(free=None, jobs=[os.urandom(2000) for _ in range(8001)])
+    server.stop()
+    leave_free(disk, 20 * MiB)
+    server.start()
+    answers = [connect_redis(server)("LPOP", "jobs", 500) for _ in range(16)]
+    jobs = [job for answer in answers if not is_error(answer, "TRYAGAIN") for job in answer]
+    assert jobs
+    assert connect_redis(server)("RPUSH", "jobs", *jobs) == 8001
 
 
 def test_idle_workers_hold_no_other_queue_up(serve, disk, connect_redis):

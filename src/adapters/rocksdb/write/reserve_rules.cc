@@ -8,10 +8,11 @@ namespace {
 
 // Beside a flood of rewrites, this leaves room for many smaller ones, such as heartbeats and the last page of a queue.
 constexpr std::int64_t margin_per_replaced_byte = 128;
-// The server cannot know how many jobs are out. So a taking leaves room for a few hundred like its largest, each of which
-// may be stored by its worker, and then return through the log and a table.
+// A job that is out may be stored by its worker, and then return through the log and a table.
+constexpr std::uint64_t copies_of_job_out = 3;
+// Threads that share a connection hide their jobs, so a taking also leaves room for a few hundred like its largest.
 constexpr std::uint64_t room_per_job_byte = 1024;
-// With this bound, jobs of a MiB are still handed out while 25 MiB are free.
+// The estimate also counts the finished jobs of idle workers. With this bound, those stop no queue while 25 MiB are free.
 constexpr std::int64_t room_for_jobs_out_max = std::int64_t{16} << 20;
 
 }  // namespace
@@ -24,7 +25,8 @@ bool ReserveRules::is_taking(const Footprint& footprint, const ReserveClaim& cla
 
 std::uint64_t ReserveRules::room_for_jobs_out(const ReserveClaim& claim) const noexcept {
   const auto bytes_max = static_cast<std::uint64_t>(std::min(reserve_ / 8, room_for_jobs_out_max));
-  return std::min(room_per_job_byte * claim.largest_job_bytes, bytes_max);
+  const std::uint64_t seen_bytes = copies_of_job_out * (claim.jobs_out_bytes + claim.popped_bytes);
+  return std::min(std::max(seen_bytes, room_per_job_byte * claim.largest_job_bytes), bytes_max);
 }
 
 ReserveRules::Admission ReserveRules::judge(const Footprint& footprint, const ReserveClaim& claim,
