@@ -11,7 +11,7 @@ from support.introspection import info, key_counts, numbers_in, parse_info
 from support.own_servers import own_database
 from support.pubsub import Sides, own_sides, subscribed
 from support.resp import RespConnection, encode
-from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error, fill
+from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error, fill, is_error
 from support.server import Server
 from support.slow_disk import slow_reads
 from support.wait import until
@@ -220,7 +220,8 @@ def test_a_count_that_began_before_a_flush_shows_no_deleted_key(start_server: St
         redis.pipeline([("SELECT", 15), ("FLUSHDB",), ("SELECT", 0)])  # Now the next plain INFO counts.
         monitor.send(encode("INFO"))
         assert redis("FLUSHDB") == "OK"
-        assert 0 not in key_counts(info(redis))
+        asked = time.monotonic()
+        assert 0 not in key_counts(info(redis)) or time.monotonic() - asked >= 1, "only a late INFO may be old"
         monitor.read()
 
 
@@ -230,6 +231,19 @@ def test_a_store_that_refuses_writes_shows(start_server: Start, connect_redis: C
     redis = connect_redis(start_server(*REDIS_PORT, "--store-reserve", "1024GiB"))
     assert_error(redis("SET", "a", 1), "TRYAGAIN")
     assert info(redis)["aof_last_write_status"] == "err"
+
+
+def test_a_flush_that_has_failed_leaves_the_counts(sides: Sides, connect_redis: Connect) -> None:
+    if sides.is_one:
+        pytest.skip("ARMAZEM_URL is not set: this test needs a SQL store")
+    flags = (*REDIS_PORT, "--redis-allow-flush", "--store-timeout", "3s")
+    with own_database() as database, contextlib.closing(Server(*flags, "--store", database.url)) as server:
+        redis = connect_redis(server.start())
+        assert redis("SET", "a", 1) == "OK"
+        assert key_counts(info(redis, "keyspace")) == {0: 1}
+        database.sql("ALTER TABLE armazem_records RENAME TO elsewhere")
+        assert is_error(redis("FLUSHALL"))
+        assert key_counts(info(redis, "keyspace")) == {0: 1}
 
 
 def test_without_its_store_it_answers_and_claims_no_empty_database(sides: Sides, connect_redis: Connect) -> None:

@@ -96,7 +96,6 @@ void KeyCensus::note_flush(int database) {
   emptied.is_large = emptied.is_very_large = false;
   emptied.rests_until = MonotonicTime::min();
   emptied.flushed = last_flush_ = time_.now();
-  if (emptied.count) emptied.count = Count{.begun = emptied.flushed};
 }
 
 KeyCensus::Counts KeyCensus::counts() {

@@ -50,7 +50,7 @@ class KeyCensus {
   [[nodiscard]] Counts counts();
   // Asks for a new count of all large databases.
   void want_all();
-  // Call it after a flush. It forgets the count, and the next refresh counts this database, also if it was large.
+  // Call it after a flush. The next refresh then counts this database, also if it was large.
   void note_flush(int database);
 
   // Call it a few times per second.
