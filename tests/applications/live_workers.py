@@ -55,7 +55,7 @@ class Worker:
     def restart_if_rq_was_cut_off(self) -> None:
         last_words = self._log.read_text().partition("found an unhandled exception, quitting")[2]
         if self.library == "rq" and "redis.exceptions.ConnectionError" in last_words:
-            print("RQ has exited, because an API was killed during one of its commands")
+            print("RQ has exited, because an API has ended during one of its commands")
             self.close()
             self._start()
 

@@ -62,7 +62,7 @@ def test_through(cluster: ClusterView, endpoint: Endpoint, workers: list[Worker]
         make_busy([worker for worker in workers if worker.state == "busy"], pool)
         FAULTS[fault](cluster)
         assert endpoint.run("redis-cli", "-p", str(endpoint.port), "SET", "up", "1") == "OK\n"
-        if fault == "killed-api":
+        if fault in ("killed-api", "rolling-upgrade"):  # Even an orderly close can cross a command on its way.
             for worker in workers:
                 worker.restart_if_rq_was_cut_off()
         list(pool.map(Worker.do_new_job, workers))
