@@ -347,6 +347,7 @@ def welcome(deployment):
 
 
 def take_down(deployment):
+    tools.remove_connected(deployment)
     compose.Compose(deployment.variables()).run("down", "--remove-orphans", "--timeout", "60")
 
 

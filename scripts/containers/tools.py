@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import subprocess
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -9,6 +10,7 @@ from containers.layout import Deployment
 
 # Its command is the rest of the arguments. Docker's client may fail if a container ends with unread input.
 DRAIN_INPUT = '"$@"; code=$?; cat >/dev/null; exit $code'
+LABEL = "armazem.tool"
 
 
 def command(
@@ -27,9 +29,19 @@ def command(
     return [
         *("docker", "run", "--rm", "--interactive", "--init", "--pull=never", "--log-driver=none", "--no-healthcheck"),
         *("--read-only", "--cap-drop=ALL", "--security-opt=no-new-privileges:true", "--pids-limit=512"),
+        f"--label={LABEL}",
         f"--user={variables['ARMAZEM_USER']}",
         f"--network={network or f'{deployment.project}_data'}" if connects else "--network=none",
         *extras,
         *(f"--volume={source}:{target}:ro" for source, target in (mounts or {}).items()),
         *("--entrypoint=sh", variables[image], "-c", prelude + DRAIN_INPUT, "sh"),
     ]
+
+
+def remove_connected(deployment: Deployment) -> None:
+    """A tool outlives a script that was killed. Compose cannot remove the network while one is connected to it."""
+    filters = ("--filter", f"label={LABEL}", "--filter", f"network={deployment.project}_data")
+    found = subprocess.run(["docker", "ps", "-aq", *filters], capture_output=True, text=True, timeout=60, check=True)
+    if identifiers := found.stdout.split():
+        # One may end by itself meanwhile. If one stays, Compose reports it.
+        subprocess.run(["docker", "rm", "--force", *identifiers], capture_output=True, timeout=120, check=False)

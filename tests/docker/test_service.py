@@ -9,6 +9,7 @@ import urllib.request
 import pytest
 
 from cluster.settings import ROOT
+from containers import tools
 from containers.layout import PATRONI
 from docker_stack import Stack
 from support.cluster_view import converged
@@ -178,6 +179,9 @@ def test_all_is_restarted_and_all_is_there(stack):
     with clients(stack, "restart") as load:
         wait_for_writes(load, 200, statuses=(200, 201))
     secrets = {one.name: one.read_text() for one in (stack.data / "secrets").iterdir()}
+    # A tool outlives a script that was killed, and keeps the network in use.
+    tool = tools.command(stack.deployment, "ARMAZEM_IMAGE", extras=["--detach"])
+    subprocess.run([*tool, "sleep", "600"], check=True, capture_output=True, timeout=60)
     begun = time.monotonic()
     stack.stop()
     stopped = time.monotonic()
