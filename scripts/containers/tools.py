@@ -39,9 +39,10 @@ def command(
 
 
 def remove_connected(deployment: Deployment) -> None:
-    """A tool outlives a script that was killed. Compose cannot remove the network while one is connected to it."""
+    """Removes the tools' containers from the network, because Compose cannot remove a network that is in use. Such a
+    container keeps running if the script that started it is killed."""
     filters = ("--filter", f"label={LABEL}", "--filter", f"network={deployment.project}_data")
     found = subprocess.run(["docker", "ps", "-aq", *filters], capture_output=True, text=True, timeout=60, check=True)
     if identifiers := found.stdout.split():
-        # One may end by itself meanwhile. If one stays, Compose reports it.
+        # This fails if a container has just ended, which does no harm. If one remains, "compose down" fails.
         subprocess.run(["docker", "rm", "--force", *identifiers], capture_output=True, timeout=120, check=False)
