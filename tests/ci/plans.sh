@@ -60,7 +60,7 @@ step_overlapping_faults() { stage_one_server --seeds 1 2; stage_one_server --mem
 
 artifacts=tests/shipped/test_artifacts.py
 
-step_last_release() { build_release; pytests "the tests of the last release" release tests/released -m last_suites; }
+step_last_release() { build_release; pytests "the changed tests of the last release" release tests/released -m changed; }
 step_killed_primary() {
   packages ruby-sidekiq; build_release
   pytests "a killed primary under real workers" release "tests/applications/test_workers_live.py::test_through[killed-primary]"

@@ -206,9 +206,13 @@ def repeated(tmp_path_factory: pytest.TempPathFactory) -> Repeated:
     return find
 
 
-def run_suite(release: str, suite: str, tree: Path, selection: list[str]) -> list[str]:
+def paths_of(suite: str, tree: Path) -> list[Path]:
     folder = tree / "tests" / suite
-    paths = sorted(file for name in LIBRARY_TESTS for file in folder.glob(name)) if suite == "clients" else [folder]
+    return sorted(file for name in LIBRARY_TESTS for file in folder.glob(name)) if suite == "clients" else [folder]
+
+
+def run_suites(release: str, suites: list[str], tree: Path, selection: list[str]) -> list[str]:
+    paths = [path for suite in suites for path in paths_of(suite, tree)]
     others = [*left_out(release), *TIMED.get(release, []), *(WITH_SMALL_LIMITS if release in WITH_FIXED_LIMITS else [])]
     return run_pytest(tree, *paths, "-n", "6", "--dist", "loadfile", *without(others), *selection)
 
@@ -226,7 +230,7 @@ def test_every_exception_is_a_test_of_the_release(release: str, tree: Path) -> N
 def test_the_tests_of_the_release_pass(
     release: str, suite: str, tree: Path, repeated: Repeated, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    lines = run_suite(release, suite, tree, without(repeated(release, suite)))
+    lines = run_suites(release, [suite], tree, without(repeated(release, suite)))
     notes = (
         f"left out ({entry.reason.value}): {name} demands {entry.demands}"
         for entry in LEFT_OUT[release]
@@ -236,13 +240,30 @@ def test_the_tests_of_the_release_pass(
     report(capsys, f"tests/{suite} of {release}", lines, notes)
 
 
+@pytest.mark.changed
+@pytest.mark.repeats
+@pytest.mark.parametrize("release", [LAST])
+def test_the_tests_that_have_changed_since_the_last_release_pass(
+    release: str, tree: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """CI runs today's suites too, so it needs only the tests that they no longer have with the same code."""
+    extract(release, tmp_path, "tests")
+    unchanged = {
+        name
+        for suite in SUITES[release]
+        for name, _ in comparable_tests(tmp_path / "tests", suite) & comparable_tests(ROOT / "tests", suite)
+    }
+    lines = run_suites(release, SUITES[release], tree, without(unchanged))
+    report(capsys, f"tests that have changed since {release}", lines)
+
+
 @pytest.mark.repeated
 @pytest.mark.parametrize(("release", "suite"), suites_of(OLDER))
 def test_the_tests_that_the_last_release_repeats_pass(
     release: str, suite: str, tree: Path, repeated: Repeated, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """Here they have the harness of their own release, and its settings for the shared servers."""
-    lines = run_suite(release, suite, tree, only(repeated(release, suite)))
+    lines = run_suites(release, [suite], tree, only(repeated(release, suite)))
     report(capsys, f"repeated tests/{suite} of {release}", lines)
 
 
