@@ -9,10 +9,11 @@ import shlex
 import shutil
 import subprocess
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from docker_engine import ROOT, docker
-from support.cache import CACHE
+from support.cache import CACHE, with_debians_cmake
 from support.scratch import scratch_directory
 
 BUILD_SECONDS = 3600
@@ -29,7 +30,7 @@ ENV CCACHE_REMOTE_STORAGE=file:/objects|update-mtime
 def _add_objects_of_this_machine() -> None:
     """The folder of the build is as deep in the sources as that of the image, so both have the same relative paths."""
     build = ROOT / f"build/for-the-image-{os.getpid()}"
-    variables = os.environ | {"CCACHE_REMOTE_STORAGE": f"file:{OBJECTS}", "CCACHE_RESHARE": "1"}
+    variables = with_debians_cmake() | {"CCACHE_REMOTE_STORAGE": f"file:{OBJECTS}", "CCACHE_RESHARE": "1"}
     configure = ["--preset", "package", "-B", str(build), "-DARMAZEM_SWAGGER_UI=OFF"]
     try:
         for step in configure, ["--build", str(build), "--target", "armazem"]:
@@ -57,8 +58,10 @@ def docker_with_compiler_cache(base: str) -> Iterator[Path]:
     """Yields a folder for PATH. Its `docker` adds the base image and the cache to each build of the Dockerfile."""
     tools, built = (f"armazem-test/{name}:{os.getpid()}" for name in ("tools", "build"))
     options = ["--build-arg", f"BASE={base}", "--build-arg", f"TOOLS={tools}"]
-    _build_stage("tools", "armazem-test/tools", *options[:2])
-    _add_objects_of_this_machine()
+    with ThreadPoolExecutor() as pool:  # Installing the tools takes minutes, and leaves a core idle.
+        installing = pool.submit(_build_stage, "tools", "armazem-test/tools", *options[:2])
+        _add_objects_of_this_machine()
+        installing.result()
     with scratch_directory() as folder:
         locale = [f"ENV {name}={os.environ[name]}\n" for name in LOCALE if name in os.environ]
         (folder / "Dockerfile").write_text("".join([WITH_OBJECTS, *locale]))

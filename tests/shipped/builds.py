@@ -1,7 +1,6 @@
 """Builds a release once for each Debian, and installs its package."""
 
 import contextlib
-import os
 import platform
 import shutil
 import subprocess
@@ -9,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from support.cache import with_debians_cmake
 from support.fresh_system import FreshSystem, NotHere, fresh_system
 from support.server import ROOT
 
@@ -58,7 +58,7 @@ class Builds:
     def _make(self, release: str) -> Path:
         if release == platform.freedesktop_os_release().get("VERSION_CODENAME"):
             # Without Docker, because tests/docker tests the image.
-            variables = os.environ | {"DOCKER_HOST": "unix:///nonexistent", "ARMAZEM_SKIP_INSTALL": "1"}
+            variables = with_debians_cmake() | {"DOCKER_HOST": "unix:///nonexistent", "ARMAZEM_SKIP_INSTALL": "1"}
             shutil.rmtree(ROOT / "build/release/newer", ignore_errors=True)
             subprocess.run(MAKE, shell=True, cwd=ROOT, env=variables, check=True, timeout=BUILD_SECONDS)
             return ROOT
