@@ -151,6 +151,11 @@ def test_a_flushall_is_undone(system, package):
     system.run("rm", "-rf", f"/{DATA}")
 
 
+def purge_with_redis(system):
+    """/var/lib/redis goes only with redis-tools. A later server would refuse it, because it names a store that is gone."""
+    system.run("apt-get", "purge", "-y", "armazem", "redis-server", "redis-tools")
+
+
 def test_replace_redis_and_go_back(system, package, tmp_path):
     """The commands are those of the manual. The system has its own network, so the usual ports are free."""
     install(system, package, "systemd", "sudo", "redis-server")
@@ -167,7 +172,7 @@ def test_replace_redis_and_go_back(system, package, tmp_path):
         system.run("sh", "-ec", "echo port 6380 >>/etc/redis/redis.conf; rm /var/lib/redis/*; systemctl start redis-server")
         system.run("sh", "-ec", f"REDIS_PASSWORD={PASSWORD}\n" + block(":6380"))
         queues.finish(Endpoint("127.0.0.1", 6380, PASSWORD))
-    system.run("apt-get", "purge", "-y", "armazem", "redis-server")
+    purge_with_redis(system)
 
 
 def test_the_service_in_place_of_redis(system, package):
@@ -184,7 +189,7 @@ def test_the_service_in_place_of_redis(system, package):
             assert "NOAUTH" in system.run("redis-cli", "-p", "6379", "get", "visits")
         assert system.run(*redis, "get", "visits") == "3\n"
         system.run("sh", "-ec", block_of("use/replace-redis.md", "unmask"))
-    system.run("apt-get", "purge", "-y", "armazem", "redis-server")
+    purge_with_redis(system)
 
 
 def test_a_flushall_is_undone_in_place_of_redis(system, package):
@@ -202,7 +207,7 @@ def test_a_flushall_is_undone_in_place_of_redis(system, package):
         system.run("sh", "-ec", f"AT={point} URL={old} NEW_URL={new}\n{steps}")
         assert system.run("redis-cli", "-p", "6379", "get", "a") == "kept\n" and system.run("ls", new)
         system.run("sh", "-ec", block_of(page, "unmask") + "rm -r /etc/systemd/system/armazem-redis.service.d")
-    system.run("apt-get", "purge", "-y", "armazem", "redis-server")
+    purge_with_redis(system)
 
 
 def test_the_settings_for_other_machines_work_as_they_say(system, package):
