@@ -9,7 +9,7 @@ from released.history import program_of
 
 MARKERS = (
     "last_suites: the HTTP, Redis, command-line and library tests of the last release, which need no old program",
-    "changed: those of last_suites that today's suites no longer have with the same code",
+    "changed: those of last_suites whose code differs from that of today's tests",
     "repeated: tests of a release that the last release has, too",
     "older_program: needs the program of a release before the last, whose first build takes minutes",
 )

@@ -246,7 +246,7 @@ def test_the_tests_of_the_release_pass(
 def test_the_tests_that_have_changed_since_the_last_release_pass(
     release: str, tree: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """CI runs today's suites too, so it needs only the tests that they no longer have with the same code."""
+    """CI runs today's suites too, so it needs only those of the release's tests whose code differs."""
     extract(release, tmp_path, "tests")
     unchanged = {
         name
