@@ -216,8 +216,20 @@ TEST_P(ChangeLogContract, TheOldestAreDroppedAndTheirReadersTold) {
   }
   EXPECT_TRUE(read({{state().oldest, 4711}}).lost) << "nothing tells whether the reader knows the same change there";
   // What is kept is whole: the newest of all that there were, without a hole.
+  // RocksDB drops in the background, so the beginning may move once more. The reader is then told the new one.
   const ChangeLogState now = state();
-  const std::vector<Change> kept = read_all({now.oldest});
+  std::vector<Change> kept;
+  for (LogPoint after = now.oldest; after != now.newest;) {
+    const ChangePage page = read({after});
+    ASSERT_NE(page.next, after) << "the reader gets no further";
+    if (page.lost) {
+      ASSERT_LE(page.next.position, state().oldest) << "the reader is sent past changes that are kept";
+      ASSERT_GE(page.next.position, after.position) << "the reader is told of a loss, but nothing was dropped";
+      kept.clear();
+    }
+    kept.insert(kept.end(), page.changes.begin(), page.changes.end());
+    after = page.next;
+  }
   ASSERT_FALSE(kept.empty());
   EXPECT_EQ(kept.back().point(), now.newest);
   std::set<std::uint64_t> times;
