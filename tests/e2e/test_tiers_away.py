@@ -82,6 +82,7 @@ def test_queue_and_store_away_refuses_writes_and_says_so(cluster):
     response = until(refused, 30, "503 for a write")
     assert response.header("Retry-After") and response.json()["retryable"] is True
     assert client.get(key, query="?raw").body == b"before", "the cache still serves what it has"
+    client.close()  # The brokers can take longer to return than NGINX keeps an idle connection.
     cluster.back(names)
     assert client.get(key, {"Cache-Control": "no-cache"}, "?raw").body == b"before"
     until(lambda: client.put(key, b"after").status == 200, 60, "writes to work again")
