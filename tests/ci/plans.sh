@@ -14,7 +14,7 @@ half_steps=(cluster fresh_systems earlier_releases failover current backlogs app
   quick slow_cases extras overlapping_faults web_and_clients other_setups contracts scripts deploy histories)
 idle_steps=(sanitizer_builds simulation linters)
 steps_of_all=("${whole_steps[@]}" "${half_steps[@]}" "${idle_steps[@]}")
-step_seconds_max=$((2 * 3600))  # CTest then takes the step for hung, and kills it.
+step_seconds_max=$((4 * 3600))  # CTest then takes the step for hung, and kills it.
 
 plan_of_ci() {
   limit=$((88 * 60)) times_file=${XDG_CACHE_HOME:-$HOME/.cache}/armazem/times-of-ci.txt

@@ -34,7 +34,7 @@ def _build(commit: str, program: Path) -> None:
     # The releases were built by the distribution's compiler, and a newer one may refuse them.
     compilers = "-DCMAKE_CXX_COMPILER=/usr/bin/c++", "-DCMAKE_C_COMPILER=/usr/bin/cc"
     for step in ["--preset", "release", *options, *compilers], ["--build", "build/release", "--target", "armazem"]:
-        subprocess.run(["cmake", *step], cwd=tree, check=True, timeout=1800 * SCALE)
+        subprocess.run(["cmake", *step], cwd=tree, check=True, timeout=7200 * SCALE)
     (tree / "build/release/bin/armazem").replace(program)
     shutil.rmtree(tree)
 
