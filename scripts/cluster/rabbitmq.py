@@ -23,6 +23,8 @@ VHOST = "armazem"
 HEAL_SECONDS = 20
 # A boot can hang for ever in Erlang's global:sync. RabbitMQ 3.10 notices that, but Erlang 25 only logs its remedy.
 HUNG_BOOT = "handle_info({nodeup,"
+# Erlang's idle threads spin by default. On a busy machine, that makes rabbitmqctl take three times as long.
+WITHOUT_SPINNING = {"RABBITMQ_CTL_ERL_ARGS": "+sbwt none +sbwtdcpu none +sbwtdio none"}
 STOPPED_QUEUES = ("[Name || Queue <- rabbit_amqqueue:list_local_quorum_queues(), {Name, _} <- [amqqueue:get_pid(Queue)], "
                   "whereis(Name) =:= undefined].")
 
@@ -205,7 +207,7 @@ class RabbitMQ(Component):
     def control(self, *words):
         """Runs rabbitmqctl for this node and returns its output."""
         done = subprocess.run(self.as_user([str(self.tier.programs() / "rabbitmqctl"), "-n", self.node, *words]), cwd=self.home,
-                              env={**base_environment(), **self.environment()}, timeout=60, text=True,
+                              env={**base_environment(), **self.environment(), **WITHOUT_SPINNING}, timeout=60, text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         if done.returncode:
             raise RuntimeError(f"rabbitmqctl: {done.stdout.strip()}")
