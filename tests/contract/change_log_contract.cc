@@ -216,15 +216,15 @@ TEST_P(ChangeLogContract, TheOldestAreDroppedAndTheirReadersTold) {
   }
   EXPECT_TRUE(read({{state().oldest, 4711}}).lost) << "nothing tells whether the reader knows the same change there";
   // What is kept is whole: the newest of all that there were, without a hole.
-  // RocksDB drops in the background, so the beginning may move once more. The reader is then told the new one.
+  // RocksDB drops tables in the background, so the beginning may move again. A lost page then names the new one.
   const ChangeLogState now = state();
   std::vector<Change> kept;
   for (LogPoint after = now.oldest; after != now.newest;) {
     const ChangePage page = read({after});
-    ASSERT_NE(page.next, after) << "the reader gets no further";
+    ASSERT_NE(page.next, after) << "the page does not advance";
     if (page.lost) {
-      ASSERT_LE(page.next.position, state().oldest) << "the reader is sent past changes that are kept";
-      ASSERT_GE(page.next.position, after.position) << "the reader is told of a loss, but nothing was dropped";
+      ASSERT_LE(page.next.position, state().oldest) << "the page skips changes that are kept";
+      ASSERT_GE(page.next.position, after.position) << "the page sends the reader backwards";
       kept.clear();
     }
     kept.insert(kept.end(), page.changes.begin(), page.changes.end());
