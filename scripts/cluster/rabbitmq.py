@@ -251,10 +251,16 @@ class RabbitMQ(Component):
         missing = [peer.name for peer in self.tier.nodes if peer.node not in seen and peer.takes_part()]
         if missing:
             return f"does not see {', '.join(missing)} running"
-        return "its log of the queues is not running, as after a full disk" if self.has_lost_its_log() else None
+        # The management API is cheap to ask, but its figures may be old. So rabbitmqctl confirms what they suggest.
+        if not self.may_have_lost_its_log():
+            return None
+        try:
+            is_lost = self.control("eval", "whereis(ra_log_wal).").strip() == "undefined"
+        except (OSError, RuntimeError, subprocess.TimeoutExpired):
+            return "its queues may have stopped, and rabbitmqctl gets no answer from it"
+        return "its log of the queues is not running, as after a full disk" if is_lost else None
 
-    def has_lost_its_log(self):
-        """The management API is cheap to ask, but its figures may be old. So rabbitmqctl confirms what they suggest."""
+    def may_have_lost_its_log(self) -> bool:
         try:
             queues = self.api("GET", f"/queues/{VHOST}?columns=name,members,online")
             suspect = any(self.node in queue.get("members", []) and self.node not in queue.get("online", []) for queue in queues)
@@ -263,8 +269,8 @@ class RabbitMQ(Component):
                 nodes = self.api("GET", "/nodes?columns=name,ra_open_file_metrics")
                 suspect = any(node["name"] == self.node and (node.get("ra_open_file_metrics") or {}).get("ra_log_wal") == 0
                               for node in nodes)
-            return suspect and self.control("eval", "whereis(ra_log_wal).").strip() == "undefined"
-        except (OSError, ValueError, RuntimeError, http.client.HTTPException, subprocess.TimeoutExpired):
+            return suspect
+        except (OSError, ValueError, RuntimeError, http.client.HTTPException):
             return False  # another node hangs
 
     def has_stopped_queues(self) -> bool:

@@ -1,0 +1,42 @@
+"""The health of a broker whose queues the management API shows as offline, by the answer of rabbitmqctl."""
+
+import subprocess
+
+import pytest
+
+from cluster import Cluster
+
+
+@pytest.fixture
+def node(scratch, monkeypatch):
+    made = Cluster.make(scratch / "data", free_ports=True).components["rabbitmq-1"]
+    answers = {
+        "/nodes?columns=name,running": [{"name": made.node, "running": True}],
+        "/queues/armazem?columns=name,members,online": [
+            {"name": "store-events.0", "members": [made.node], "online": []}
+        ],
+    }
+    monkeypatch.setattr(made, "answers", lambda: None)
+    monkeypatch.setattr(made, "api", lambda method, path: answers[path])
+    return made
+
+
+def test_a_running_log_overrules_the_old_figures(node, monkeypatch):
+    monkeypatch.setattr(node, "control", lambda *words: "<11.560.0>\n")
+    assert node.problem() is None
+
+
+def test_a_missing_log_is_a_problem(node, monkeypatch):
+    monkeypatch.setattr(node, "control", lambda *words: "undefined\n")
+    assert "is not running" in node.problem()
+
+
+@pytest.mark.parametrize(
+    "failure", [subprocess.TimeoutExpired("rabbitmqctl", 60), RuntimeError("rabbitmqctl: nodedown")]
+)
+def test_a_check_that_fails_is_a_problem(node, monkeypatch, failure):
+    def control(*words):
+        raise failure
+
+    monkeypatch.setattr(node, "control", control)
+    assert "rabbitmqctl" in (node.problem() or "")
