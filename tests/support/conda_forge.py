@@ -3,10 +3,10 @@
 import fcntl
 import shutil
 import subprocess
-import sys
 from pathlib import Path
 
 INSTALL_SECONDS_MAX = 1200
+STDERR = 2  # pytest's capsys replaces sys.stderr by an object without a file descriptor.
 
 
 def install(folder: Path, *packages: str) -> None:
@@ -20,5 +20,5 @@ def install(folder: Path, *packages: str) -> None:
         shutil.rmtree(folder, ignore_errors=True)
         command = ["micromamba", "create", "--yes", "--quiet", "--prefix", str(folder)]
         command += ["--override-channels", "--channel", "conda-forge", *packages]
-        subprocess.run(command, check=True, stdin=subprocess.DEVNULL, stdout=sys.stderr, timeout=INSTALL_SECONDS_MAX)
+        subprocess.run(command, check=True, stdin=subprocess.DEVNULL, stdout=STDERR, timeout=INSTALL_SECONDS_MAX)
         complete.touch()
