@@ -49,6 +49,8 @@ def streaming(stack):
 
 def wait_until_streaming(stack):
     until(lambda: sorted(streaming(stack).values()) == ["async", "sync"], HEAL_SECONDS, "two standbys", every=1)
+    # Patroni names the synchronous standby in etcd two seconds later. Until then, no node may take over.
+    until(lambda: evaluate(stack, "bool(node.successor())") == (0, "true\n"), HEAL_SECONDS, "a successor", every=0.5)
 
 
 def configure(stack, **settings):
