@@ -73,8 +73,8 @@ def use_the_damaged_primary(cluster: Cluster) -> None:
         assert client.get("account", STRONG).status == 500
         assert client.put("account", b"never", {"If-Match": "*"}).status == 500
         for number in range(100):
-            for key in "account", f"healthy-{number}":
-                assert client.put(key, b"queued %d" % number, {"Prefer": "respond-async"}).status == 202
+            for key, statuses in ("account", {202}), (f"healthy-{number}", {200, 201, 202}):
+                assert client.put(key, b"queued %d" % number, {"Prefer": "respond-async"}).status in statuses
         until(lambda: all(client.get(f"healthy-{n}", STRONG).status == 200 for n in range(100)), 30, "other writes")
 
 

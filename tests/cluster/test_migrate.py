@@ -43,8 +43,6 @@ def test_the_documented_permissions_are_enough(
             assert code == 0, printed
 
         tiers = tiers_of("application", "servers and workers")
-        worker = stack.enter_context(commands.start("worker", "--port", 0, *tiers))
-        stack.callback(worker.kill)
         server = start_server(*tiers)
         stack.callback(server.stop)
         await_health(server, "store", "ok")
@@ -52,6 +50,8 @@ def test_the_documented_permissions_are_enough(
         client = stack.enter_context(contextlib.closing(Client(server.address)))
         accepted = client.put("key", b"value", {"Prefer": "respond-async"})
         assert accepted.status == 202
+        worker = stack.enter_context(commands.start("worker", "--port", 0, *tiers))
+        stack.callback(worker.kill)
         assert client.put("other", b"value", {"Prefer": "wait=30"}).status == 201
         assert client.get_raw("key").body == b"value"
         assert "armazem migrate" not in server.log()

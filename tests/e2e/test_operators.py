@@ -61,7 +61,9 @@ def test_a_message_that_is_none_becomes_a_dead_letter(cluster):
 def test_an_asynchronous_write_can_be_followed(cluster):
     client = Client(cluster.front())
     key = f"async/{uuid.uuid4().hex} ü"
+    cluster.away(cluster.parts("worker"), "paused")
     response = client.put(key, b"later", {"Prefer": "respond-async"})
+    cluster.heal()
     assert response.status == 202, repr(response)
     assert response.json()["status"] == "pending"
 

@@ -40,12 +40,16 @@ def test_no_write_is_superseded(cluster, key, tmp_path, when, minutes):
         # Until it is connected to the broker, a new API writes directly.
         until(lambda: wrong.put_json(key + "/other", 0, LATER).status == 202, 30, "the API uses the queue")
         after = {}  # orders writes that are closer together than any two clocks
+        queued_by = set()
         for number, client in enumerate([right, wrong] * 3):
             accepted = client.put_json(key, number, {**LATER, **after})
-            assert accepted.status == 202
+            assert accepted.status in (200, 201, 202)  # A worker's reply may come before the broker's confirmation.
+            if accepted.status == 202:
+                queued_by.add(client)
             after = {"Armazem-Min-Version": version_of(accepted)}
             wait_until_applied(right, accepted, key)
             assert values(right, key) == [number]
+        assert queued_by == {right, wrong}
         assert wrong.put_json(key, "short-lived", ttl=600).status == 200
         assert right.get(key).status == 200
         said = "this machine's clock is " + ("ahead of" if minutes > 0 else "behind")
