@@ -1,4 +1,4 @@
-"""The health of a broker whose queues the management API shows as offline, by the answer of rabbitmqctl."""
+"""If the management API shows a broker's queues as offline, rabbitmqctl decides whether the broker is healthy."""
 
 import subprocess
 
