@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25...4.4)
-project(armazem VERSION 0.6.0 LANGUAGES C CXX ASM
+project(armazem VERSION 0.7.0 LANGUAGES C CXX ASM
         DESCRIPTION "A durable key-value store with a REST API, from one binary to a cluster")
 
 option(ARMAZEM_CLUSTER_DRIVERS "Build with libpq, hiredis and rabbitmq-c, which only a cluster needs" ON)

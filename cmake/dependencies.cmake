@@ -11,12 +11,8 @@ find_package(prometheus-cpp REQUIRED)
 find_package(CURL 7.88 REQUIRED)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(ARMAZEM_ZSTD REQUIRED IMPORTED_TARGET libzstd)
-find_path(ARMAZEM_EXPECTED_INCLUDE tl/expected.hpp REQUIRED)
 find_path(ARMAZEM_ROCKSDB_INCLUDE rocksdb/db.h REQUIRED)
 find_library(ARMAZEM_ROCKSDB_LIBRARY rocksdb REQUIRED)
-
-add_library(armazem_expected INTERFACE)
-target_include_directories(armazem_expected SYSTEM INTERFACE "${ARMAZEM_EXPECTED_INCLUDE}")
 
 add_library(armazem_rocksdb_driver INTERFACE)
 target_include_directories(armazem_rocksdb_driver SYSTEM INTERFACE "${ARMAZEM_ROCKSDB_INCLUDE}")

@@ -1,7 +1,5 @@
 # Warnings and hardening: OpenSSF "Compiler Options Hardening Guide for C and C++". Sanitizer builds leave the hardening
 # out, because FORTIFY and AddressSanitizer contradict each other.
-include(CheckCXXCompilerFlag)
-
 add_library(armazem_flags INTERFACE)
 # Every library here ends in a program, none in a shared one: one kind of code, and one set of precompiled headers.
 target_compile_options(armazem_flags INTERFACE -fPIE
@@ -12,7 +10,7 @@ if(NOT ARMAZEM_UNITY)
   target_compile_options(armazem_flags INTERFACE -Wshadow)
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # GCC 12 reports variables inside coroutine frames and optionals that are in fact set (PR 105562 and relatives).
+  # GCC reports variables inside coroutine frames and optionals that are in fact set.
   target_compile_options(armazem_flags INTERFACE -Wno-maybe-uninitialized -Wbidi-chars=any)
   # In a unity build GCC takes our sources for headers, whose classes must not use anonymous namespaces.
   target_compile_options(armazem_flags INTERFACE -Wno-subobject-linkage)
@@ -20,8 +18,6 @@ endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   # Checks the annotations of core/mutex.h.
   target_compile_options(armazem_flags INTERFACE -Wthread-safety -Werror=thread-safety)
-  # libstdc++ 12's stable_sort uses its own deprecated get_temporary_buffer, which only Clang reports.
-  target_compile_options(armazem_flags INTERFACE -Wno-deprecated-declarations)
 endif()
 
 if(ARMAZEM_SANITIZE)
@@ -42,13 +38,10 @@ else()
   if(CMAKE_BUILD_TYPE STREQUAL "Release" OR CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
     target_compile_options(armazem_flags INTERFACE -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3)
   endif()
-  foreach(flag IN ITEMS -fstrict-flex-arrays=3 -fcf-protection=full)
-    string(MAKE_C_IDENTIFIER "has${flag}" known)
-    check_cxx_compiler_flag(${flag} ${known})
-    if(${known})
-      target_compile_options(armazem_flags INTERFACE ${flag})
-    endif()
-  endforeach()
+  target_compile_options(armazem_flags INTERFACE -fstrict-flex-arrays=3)
+  if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+    target_compile_options(armazem_flags INTERFACE -fcf-protection=full)
+  endif()
   target_link_options(armazem_flags INTERFACE -Wl,-z,relro -Wl,-z,now -Wl,-z,noexecstack -Wl,-z,nodlopen -Wl,--as-needed)
 endif()
 target_link_options(armazem_flags INTERFACE -pie)

@@ -22,10 +22,6 @@ endfunction()
 
 # Their own code is run once and has no need to be fast; what they test is compiled as users get it.
 set(test_options ${ARMAZEM_TEST_OPTIMIZATION})
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # GCC 12 forgets that precompiled code is the library's, and then finds overflows in std::string that cannot happen.
-  list(APPEND test_options -Wno-array-bounds -Wno-stringop-overflow -Wno-stringop-overread)
-endif()
 
 if(ARMAZEM_TESTS)
   find_package(GTest REQUIRED)

@@ -4,7 +4,7 @@
 set(precompiled_headers
   <algorithm> <array> <atomic> <charconv> <chrono> <coroutine> <cstdint> <cstring> <deque> <functional> <map> <memory>
   <mutex> <optional> <random> <span> <sstream> <string> <string_view> <thread> <unordered_map> <utility> <variant> <vector>
-  <condition_variable> <filesystem> <fstream> <set> <unordered_set> <boost/container/small_vector.hpp> <tl/expected.hpp>)
+  <condition_variable> <expected> <filesystem> <format> <fstream> <set> <unordered_set> <boost/container/small_vector.hpp>)
 
 # Clang's precompiled headers contain the path of their build folder, so ccache could not use them in another one.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" OR CMAKE_DISABLE_PRECOMPILE_HEADERS)

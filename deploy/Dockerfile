@@ -4,7 +4,7 @@
 ARG BASE=debian:bookworm-slim
 # The program is compiled in this stage or image. One that adds a filled ccache to the stage 'tools' saves most of the time.
 ARG TOOLS=tools
-ARG VERSION=0.6.0
+ARG VERSION=0.7.0
 FROM ${BASE} AS libraries
 SHELL ["/bin/bash", "-o", "pipefail", "-c"]
 COPY scripts/packages.sh /tmp/packages.sh

@@ -4,7 +4,7 @@
 
 build_packages="g++ cmake ninja-build pkg-config git ca-certificates gzip
   libboost1.81-dev libboost-json1.81-dev librocksdb-dev libssl-dev zlib1g-dev
-  prometheus-cpp-dev libspdlog-dev libfmt-dev libcli11-dev libexpected-dev libtomlplusplus-dev
+  prometheus-cpp-dev libspdlog-dev libfmt-dev libcli11-dev libtomlplusplus-dev
   libpq-dev libhiredis-dev librabbitmq-dev liblua5.1-0-dev libjemalloc-dev libcurl4-openssl-dev libzstd-dev liblzf-dev"
 fast_build_packages="ccache mold"
 # For ./test.sh without a stage. Its cluster has a single PostgreSQL server, so it needs neither Patroni nor etcd.

@@ -14,8 +14,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
 # A file of each library that is linked statically or has only headers. ldd does not show these.
-COMPILED_IN = ("/usr/include/lua5.1/lua.h", "/usr/include/boost/version.hpp", "/usr/include/CLI/CLI.hpp",
-               "/usr/include/tl/expected.hpp")
+COMPILED_IN = ("/usr/include/lua5.1/lua.h", "/usr/include/boost/version.hpp", "/usr/include/CLI/CLI.hpp")
 
 
 def output(*command):

@@ -12,7 +12,7 @@
 namespace armazem::bench {
 namespace {
 
-tl::unexpected<Error> wrong(std::string_view text, std::string_view wanted) {
+std::unexpected<Error> wrong(std::string_view text, std::string_view wanted) {
   return fail(ErrorCode::invalid_argument, "'" + std::string(text) + "' is not " + std::string(wanted));
 }
 

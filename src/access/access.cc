@@ -107,20 +107,20 @@ Access::Authenticated Access::authenticate(const Caller& caller, std::string_vie
     if (verdict.is_right) return accept(caller, password_->key());
     if (verdict.wait) {
       const std::string detail = "too many wrong passwords came from this address; see --bad-keys-per-minute";
-      return tl::unexpected(deny(caller, {}, {Denial::Kind::bad_keys_rate, detail, *verdict.wait}));
+      return std::unexpected(deny(caller, {}, {Denial::Kind::bad_keys_rate, detail, *verdict.wait}));
     }
     if (!given || keys_ == nullptr) {
-      return tl::unexpected(deny(caller, {}, {Denial::Kind::bad_key, "this is neither the password nor an API key"}));
+      return std::unexpected(deny(caller, {}, {Denial::Kind::bad_key, "this is neither the password nor an API key"}));
     }
   }
-  if (!given) return tl::unexpected(refuse_key(caller, {}, std::string(if_malformed)));
+  if (!given) return std::unexpected(refuse_key(caller, {}, std::string(if_malformed)));
   auto key = keys_->find(*given, time_.wall_ms());
-  if (!key) return tl::unexpected(refuse_key(caller, keys_->knows(given->id) ? given->id : "", key.error().message));
+  if (!key) return std::unexpected(refuse_key(caller, keys_->knows(given->id) ? given->id : "", key.error().message));
   return accept(caller, std::move(*key));
 }
 
 Access::Authenticated Access::accept(const Caller& caller, std::shared_ptr<const ApiKey> key) {
-  if (auto denial = count_for_key(caller, key->id, 1, 0)) return tl::unexpected(std::move(*denial));
+  if (auto denial = count_for_key(caller, key->id, 1, 0)) return std::unexpected(std::move(*denial));
   log_first_use(caller, key->id);
   return key;
 }

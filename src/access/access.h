@@ -109,7 +109,7 @@ class Password;
 
 class Access {
  public:
-  using Authenticated = tl::expected<std::shared_ptr<const ApiKey>, Denial>;
+  using Authenticated = std::expected<std::shared_ptr<const ApiKey>, Denial>;
 
   // `keys` and `password` are nullptr when there are none. They and `time` must outlive this.
   Access(const KeyRing* keys, const AccessOptions& options, const TimeSource& time, Password* password = nullptr);

@@ -47,7 +47,7 @@ std::string random_hex(std::size_t chars) {
   return hex;
 }
 
-tl::unexpected<Error> failed(const std::string& what, const std::string& path) {
+std::unexpected<Error> failed(const std::string& what, const std::string& path) {
   return fail(ErrorCode::precondition, "cannot " + what + " " + path + ": " + std::strerror(errno));
 }
 

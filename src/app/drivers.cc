@@ -2,7 +2,7 @@
 
 namespace armazem {
 
-tl::unexpected<Error> without_drivers(const std::string& what) {
+std::unexpected<Error> without_drivers(const std::string& what) {
   return fail(ErrorCode::invalid_argument,
               what +
                   " is for a cluster, and this program was built without the drivers for PostgreSQL, Redis and "

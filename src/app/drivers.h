@@ -9,7 +9,7 @@
 namespace armazem {
 
 // The error for `what`, a flag or a command, in a program without the drivers.
-[[nodiscard]] tl::unexpected<Error> without_drivers(const std::string& what);
+[[nodiscard]] std::unexpected<Error> without_drivers(const std::string& what);
 // Refuses the commands and settings that need a driver which this program lacks.
 [[nodiscard]] Result<void> check_drivers(Command command, const Settings& settings);
 

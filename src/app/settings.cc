@@ -20,7 +20,7 @@ namespace {
 
 using Milliseconds = std::chrono::milliseconds;
 
-tl::unexpected<Error> wrong(std::string_view value, const std::string& why) {
+std::unexpected<Error> wrong(std::string_view value, const std::string& why) {
   return fail(ErrorCode::invalid_argument, "'" + std::string(value) + "' " + why);
 }
 

@@ -163,7 +163,7 @@ Result<OpenedObject> open_object(std::uint64_t number, std::string_view bytes) {
 
 std::uint64_t fingerprint_of(std::string_view text) { return get_u64(hash_of(text)); }
 
-tl::unexpected<Error> bad_object(std::uint64_t number, std::string_view what) {
+std::unexpected<Error> bad_object(std::uint64_t number, std::string_view what) {
   return fail(ErrorCode::data_damaged, "object " + object_name(number) + " " + std::string(what));
 }
 

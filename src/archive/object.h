@@ -100,6 +100,6 @@ struct OpenedObject {
 [[nodiscard]] std::uint64_t fingerprint_of(std::string_view text);
 
 // Returns "object NAME `what`" as data_damaged.
-[[nodiscard]] tl::unexpected<Error> bad_object(std::uint64_t number, std::string_view what);
+[[nodiscard]] std::unexpected<Error> bad_object(std::uint64_t number, std::string_view what);
 
 }  // namespace armazem::archive

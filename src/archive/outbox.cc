@@ -8,7 +8,7 @@
 namespace armazem::archive {
 namespace {
 
-tl::unexpected<Error> outbox_error(Error error) {
+std::unexpected<Error> outbox_error(Error error) {
   if (error.code == ErrorCode::data_damaged) {
     error.message += ". Check the disk. Then remove that folder, and start the server with a new, empty archive";
   }

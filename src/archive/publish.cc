@@ -4,7 +4,7 @@
 
 namespace armazem::archive {
 
-tl::unexpected<Error> replaced_at(std::uint64_t number) {
+std::unexpected<Error> replaced_at(std::uint64_t number) {
   return fail(ErrorCode::precondition, "another server, or a later state of this data directory, has written object " +
                                            object_name(number) + " of the archive");
 }

@@ -10,7 +10,7 @@ namespace armazem::archive {
 
 // The error of a server that must stop, because the archive continues without it.
 [[nodiscard]] inline bool means_replaced(const Error& error) noexcept { return error.code == ErrorCode::precondition; }
-[[nodiscard]] tl::unexpected<Error> replaced_at(std::uint64_t number);
+[[nodiscard]] std::unexpected<Error> replaced_at(std::uint64_t number);
 
 // It may be repeated after any failure. Only a whole object proves a rival, so it replaces a torn one.
 [[nodiscard]] Result<void> publish(Bucket& bucket, const SealedObject& object);

@@ -14,7 +14,7 @@ namespace {
 constexpr std::string_view ask_the_doctor = ". 'armazem doctor --archive URL' lists the times that can be restored";
 
 // Adds the last state before the object `obstacle` to an error that is about the archive's content.
-tl::unexpected<Error> with_earlier_state(Bucket& bucket, Error error, std::uint64_t obstacle) {
+std::unexpected<Error> with_earlier_state(Bucket& bucket, Error error, std::uint64_t obstacle) {
   if (error.code != ErrorCode::data_damaged) return fail(std::move(error));
   const std::uint64_t oldest = std::max<std::uint64_t>(oldest_number(bucket).value_or(0), 1);
   auto head = last_head(bucket, oldest, obstacle - 1).value_or(std::nullopt);

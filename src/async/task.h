@@ -5,7 +5,6 @@
 // - The executor is handed down from awaiter to awaited. Leaf operations (a thread hand-over, a timer, a socket) resume
 //   their coroutine on it, so code above them never changes threads unseen.
 // - Exceptions travel to the awaiter. Roots are started by `spawn` only, under a TaskScope that counts them.
-// - GCC 12 destroys an aggregate that is made inside a co_await expression twice. Give it a name before.
 #pragma once
 
 #include <concepts>

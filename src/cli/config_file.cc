@@ -21,7 +21,7 @@ constexpr std::size_t config_bytes_max = std::size_t{1} << 20U;
 // toml++ needs stack for each dot of a name, and has no limit of its own for them.
 constexpr std::ptrdiff_t config_dots_max = 5'000;
 
-tl::unexpected<Error> wrong_config(std::string why) { return fail(ErrorCode::invalid_argument, std::move(why)); }
+std::unexpected<Error> wrong_config(std::string why) { return fail(ErrorCode::invalid_argument, std::move(why)); }
 
 // nullopt: it is not TOML, and `why` has the reason.
 std::optional<toml::table> parse_toml(std::string_view text, std::string& why) {

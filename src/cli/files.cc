@@ -25,7 +25,7 @@ constexpr mode_t usual_mode = 0666;  // minus the umask
 constexpr mode_t private_mode = 0600;
 constexpr mode_t mode_bits = 0777;
 
-tl::unexpected<Error> cannot(std::string_view what, const std::string& name,
+std::unexpected<Error> cannot(std::string_view what, const std::string& name,
                              std::string_view why = std::strerror(errno)) {
   return fail(ErrorCode::invalid_argument, "cannot " + std::string(what) + " " + name + ": " + std::string(why));
 }

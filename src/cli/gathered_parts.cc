@@ -10,7 +10,7 @@
 namespace armazem::cli {
 namespace {
 
-tl::unexpected<Error> not_a_part() {
+std::unexpected<Error> not_a_part() {
   return fail(ErrorCode::internal, "a line of the list is not the next part of its collection");
 }
 

@@ -16,7 +16,7 @@ std::string spool_directory() {
   return named != nullptr && *named != '\0' ? named : "/tmp";
 }
 
-tl::unexpected<Error> spool_failure() {
+std::unexpected<Error> spool_failure() {
   const std::string why = std::strerror(errno);
   return fail(ErrorCode::invalid_argument, "cannot keep a large collection in a temporary file in " +
                                                spool_directory() + ": " + why + ". Set TMPDIR to another directory");

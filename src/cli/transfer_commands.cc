@@ -17,7 +17,7 @@ constexpr int export_attempts_max = 10;
 // After this many attempts, a collection that keeps changing is left out, so that the later keys are exported.
 constexpr int changing_attempts_max = 5;
 
-tl::unexpected<Error> not_an_entry(std::string_view line) {
+std::unexpected<Error> not_an_entry(std::string_view line) {
   return fail(ErrorCode::internal, "a line is not an entry: " + std::string(line.substr(0, 100)));
 }
 

@@ -22,11 +22,11 @@ namespace {
 constexpr std::chrono::seconds idle_unchecked{1};
 constexpr std::size_t head_bytes_max = 64 * 1024;
 
-tl::unexpected<Error> malformed(std::string what) {
+std::unexpected<Error> malformed(std::string what) {
   return fail(ErrorCode::internal, "malformed answer: " + std::move(what));
 }
 
-tl::unexpected<Error> too_large() { return fail(ErrorCode::internal, "the answer is too large"); }
+std::unexpected<Error> too_large() { return fail(ErrorCode::internal, "the answer is too large"); }
 
 // Takes the first header off: its name and its value.
 std::pair<std::string_view, std::string_view> take_field(std::string_view& lines) noexcept {

@@ -28,8 +28,8 @@ Error Error::with_context(std::string_view context) && {
   return std::move(*this);
 }
 
-tl::unexpected<Error> fail(ErrorCode code, std::string message) { return fail(Error{code, std::move(message)}); }
-tl::unexpected<Error> fail(ErrorCode code, const char* message) { return fail(Error{code, message}); }
-tl::unexpected<Error> fail(Error error) { return tl::unexpected<Error>(std::move(error)); }
+std::unexpected<Error> fail(ErrorCode code, std::string message) { return fail(Error{code, std::move(message)}); }
+std::unexpected<Error> fail(ErrorCode code, const char* message) { return fail(Error{code, message}); }
+std::unexpected<Error> fail(Error error) { return std::unexpected<Error>(std::move(error)); }
 
 }  // namespace armazem

@@ -1,9 +1,9 @@
 // The one error type. A Result cannot be dropped; absence is std::optional, never an error.
 #pragma once
 
+#include <expected>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <utility>
 
 namespace armazem {
@@ -35,14 +35,14 @@ struct Error {
 };
 
 template <class T>
-class [[nodiscard]] Result : public tl::expected<T, Error> {
+class [[nodiscard]] Result : public std::expected<T, Error> {
  public:
-  using tl::expected<T, Error>::expected;
+  using std::expected<T, Error>::expected;
 };
 
 // Not inline: there are hundreds of callers, and none is on a hot path.
-[[nodiscard]] tl::unexpected<Error> fail(ErrorCode code, std::string message);
-[[nodiscard]] tl::unexpected<Error> fail(ErrorCode code, const char* message);
-[[nodiscard]] tl::unexpected<Error> fail(Error error);
+[[nodiscard]] std::unexpected<Error> fail(ErrorCode code, std::string message);
+[[nodiscard]] std::unexpected<Error> fail(ErrorCode code, const char* message);
+[[nodiscard]] std::unexpected<Error> fail(Error error);
 
 }  // namespace armazem

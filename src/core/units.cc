@@ -26,7 +26,7 @@ std::optional<std::uint64_t> parse_with_unit(std::string_view text, std::span<co
   return std::nullopt;
 }
 
-tl::unexpected<Error> not_a(std::string_view text, const std::string& wanted) {
+std::unexpected<Error> not_a(std::string_view text, const std::string& wanted) {
   return fail(ErrorCode::invalid_argument, "'" + std::string(text) + "' is not a " + wanted);
 }
 

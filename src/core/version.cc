@@ -25,7 +25,7 @@ std::uint64_t load_big_endian(const std::uint8_t* in) noexcept {
   return be64toh(value);
 }
 
-tl::unexpected<Error> not_a_version() {
+std::unexpected<Error> not_a_version() {
   return fail(ErrorCode::invalid_argument,
               "not a version: expected the text of a UUIDv7 such as 0193a1b2-c3d4-7001-8abc-0123456789ab");
 }

@@ -60,7 +60,7 @@ DataFiles of_kind(DataFiles files, FileKind kind) {
 
 std::string date_of(const DataFile& file) { return rfc3339(file.stamp.written_ns / 1'000'000); }
 
-tl::unexpected<Error> stop_start(std::string why) { return fail(ErrorCode::precondition, std::move(why)); }
+std::unexpected<Error> stop_start(std::string why) { return fail(ErrorCode::precondition, std::move(why)); }
 
 Result<void> remove_folder(const fs::path& folder) {
   std::error_code error;

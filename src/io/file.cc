@@ -7,7 +7,7 @@
 namespace armazem::io {
 namespace {
 
-tl::unexpected<Error> failed_call(std::string_view verb, const std::filesystem::path& path) {
+std::unexpected<Error> failed_call(std::string_view verb, const std::filesystem::path& path) {
   return fail(file_result({errno, std::generic_category()}, verb, path).error());
 }
 

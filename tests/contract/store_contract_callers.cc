@@ -27,7 +27,6 @@ TEST_P(StoreContract, NothingStartsBehindItsDeadline) {
 Task<int> count_calls_that_came_home(Store& store, Executor& home) {
   int came_home = 0;
   const Key wanted = key("k");
-  // Named, because GCC 12 destroys an aggregate that is made inside a co_await expression twice.
   std::vector<Mutation> batch = {put("k", "v", 1)};
   ScanRequest everything;
   (void)co_await store.apply(std::move(batch), {}, soon());

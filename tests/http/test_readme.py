@@ -14,7 +14,7 @@ VERSION = r"[0-9a-f]{8}-[0-9a-f]{4}-7[0-9a-f]{3}-[0-9a-f]{4}-[0-9a-f]{12}"
 # What is not run here, and why.
 NOT_RUN = {
     "scripts/release.sh --dry-run": "builds for minutes; tests/shipped runs it",
-    "sudo apt install ./build/release/0.6.0/armazem_*.deb": "needs root and changes the machine; tests/shipped does it in a fresh system",
+    "sudo apt install ./build/release/0.7.0/armazem_*.deb": "needs root and changes the machine; tests/shipped does it in a fresh system",
     "./start.sh --redis-port 6379": "takes a fixed port; tests/start runs it with a free one",
     "./test.sh": "is what runs this test",
     "docker build -f deploy/Dockerfile -t armazem .": "builds for minutes; tests/docker runs it",

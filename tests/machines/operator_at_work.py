@@ -75,7 +75,7 @@ class Operator:
         return host.succeeds(script)
 
     def download(self, host: Host, package: Path | None = None) -> None:
-        shutil.copy(package or self.package, host.home / "armazem_0.6.0_amd64.deb")
+        shutil.copy(package or self.package, host.home / "armazem_0.7.0_amd64.deb")
 
     def install(self, host: Host, package: Path | None = None) -> None:
         self.download(host, package)

@@ -17,7 +17,6 @@ PACKAGES = (
     "rocksdb>=11",
     "spdlog>=1.15",
     "cli11",
-    "cpp-expected",
     "fmt",
     "jemalloc",
     "libcurl",

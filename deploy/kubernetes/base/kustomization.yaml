@@ -19,4 +19,4 @@ resources:
 images:
   - name: armazem
     newName: registry.example/armazem
-    newTag: "0.6.0"
+    newTag: "0.7.0"

@@ -23,7 +23,7 @@ namespace fs = std::filesystem;
 
 constexpr std::string_view unfinished_mark = ".unfinished-";
 
-tl::unexpected<Error> file_error(std::string_view doing, const fs::path& path, int code = errno) {
+std::unexpected<Error> file_error(std::string_view doing, const fs::path& path, int code = errno) {
   return fail(ErrorCode::unavailable,
               "cannot " + std::string(doing) + " '" + path.string() + "': " + std::system_category().message(code));
 }

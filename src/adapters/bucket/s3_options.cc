@@ -15,7 +15,7 @@ using NamedTexts = std::map<std::string, std::string>;
 
 constexpr std::size_t credentials_bytes_max = std::size_t{64} << 10;
 
-tl::unexpected<Error> bad_s3_setting(const std::string& why) { return fail(ErrorCode::invalid_argument, why); }
+std::unexpected<Error> bad_s3_setting(const std::string& why) { return fail(ErrorCode::invalid_argument, why); }
 
 bool is_word(std::string_view text, std::string_view signs) {
   const auto is_allowed = [signs](char c) {

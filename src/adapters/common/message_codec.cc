@@ -21,7 +21,7 @@ constexpr std::uint8_t version_flag = 8;
 constexpr std::uint8_t current_flag = 16;
 constexpr std::uint8_t reply_flags_used = 0x1F;
 
-tl::unexpected<Error> damaged(std::string_view what) {
+std::unexpected<Error> damaged(std::string_view what) {
   return fail(ErrorCode::data_damaged, "queued message: " + std::string(what));
 }
 

@@ -34,7 +34,7 @@ namespace armazem {
               "a page has 1 to " + std::to_string(most) + " entries, asked for " + std::to_string(limit));
 }
 
-[[nodiscard]] inline tl::unexpected<Error> too_late(std::string_view what) {
+[[nodiscard]] inline std::unexpected<Error> too_late(std::string_view what) {
   return fail(ErrorCode::deadline_exceeded, std::string(what) + " did not begin before its deadline");
 }
 

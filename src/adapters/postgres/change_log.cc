@@ -22,11 +22,11 @@ struct Column {  // of sql::read_changes
   enum OfLog : int { dropped = 9, newest, known };
 };
 
-tl::unexpected<Error> damaged_change(std::string_view what) {
+std::unexpected<Error> damaged_change(std::string_view what) {
   return fail(ErrorCode::data_damaged, "stored change: " + std::string(what));
 }
 
-tl::unexpected<Error> missing_log_row() {
+std::unexpected<Error> missing_log_row() {
   return fail(ErrorCode::data_damaged, "the row 'changes' of armazem_meta is missing");
 }
 

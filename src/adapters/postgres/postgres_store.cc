@@ -16,7 +16,7 @@ namespace armazem {
 
 namespace {
 
-tl::unexpected<Error> malformed(const std::string& why) {
+std::unexpected<Error> malformed(const std::string& why) {
   return fail(ErrorCode::invalid_argument,
               "the store's URL is not postgres://USER:PASSWORD@HOST:PORT[,HOST:PORT…]/DATABASE[?sslmode=…]" + why);
 }

@@ -96,7 +96,7 @@ Result<void> PgProbe::wait(short events, Deadline deadline) {
 }
 
 // Only the first line: libpq adds guesses about the cause.
-tl::unexpected<Error> PgProbe::failure(std::string message) const {
+std::unexpected<Error> PgProbe::failure(std::string message) const {
   message = target_.without_secrets(std::move(message));
   return fail(ErrorCode::unavailable, message.substr(0, message.find('\n')));
 }

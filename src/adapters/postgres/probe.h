@@ -43,7 +43,7 @@ class PgProbe {
 
  private:
   [[nodiscard]] Result<void> wait(short events, Deadline deadline);
-  [[nodiscard]] tl::unexpected<Error> failure(std::string message) const;
+  [[nodiscard]] std::unexpected<Error> failure(std::string message) const;
 
   const PgTarget& target_;
   io::HostPort host_;

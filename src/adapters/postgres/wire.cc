@@ -82,7 +82,7 @@ std::string_view complete_mark(const History& history) noexcept {
   return marked ? std::string_view("\1", 1) : std::string_view();
 }
 
-tl::unexpected<Error> damaged_row(std::string_view what) {
+std::unexpected<Error> damaged_row(std::string_view what) {
   return fail(ErrorCode::data_damaged, "stored row: " + std::string(what));
 }
 

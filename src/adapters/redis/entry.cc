@@ -20,7 +20,7 @@ constexpr unsigned known_flags = 0b1111;  // the common ones, no others
 
 static_assert(limits::content_type_bytes_max <= 255, "its length is one byte");
 
-tl::unexpected<Error> damaged_entry(std::string_view what) {
+std::unexpected<Error> damaged_entry(std::string_view what) {
   return fail(ErrorCode::data_damaged, "cached entry: " + std::string(what));
 }
 

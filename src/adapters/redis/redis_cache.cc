@@ -23,7 +23,7 @@ using redis::RedisReply;
 // bits below. So the age of what its reader fills in is known.
 constexpr int token_random_bits = 22;
 
-tl::unexpected<Error> unexpected_reply(const RedisReply& reply) {
+std::unexpected<Error> unexpected_reply(const RedisReply& reply) {
   const bool error = reply.type() == REDIS_REPLY_ERROR;
   return fail(ErrorCode::unavailable, "redis: " + std::string(error ? reply.text() : "an unexpected kind of reply"));
 }

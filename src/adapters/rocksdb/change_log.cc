@@ -32,7 +32,7 @@ constexpr std::uint8_t change_format = 1;
 constexpr unsigned left_out_flag = 16;
 constexpr unsigned all_flags = 31;
 
-tl::unexpected<Error> damaged_change(std::string_view what) {
+std::unexpected<Error> damaged_change(std::string_view what) {
   return fail(ErrorCode::data_damaged, "change log: " + std::string(what));
 }
 

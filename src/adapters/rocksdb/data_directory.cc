@@ -23,11 +23,11 @@ namespace fs = std::filesystem;
 constexpr const char* format_key = "format";
 constexpr const char* backup_mark_key = "unfinished_backup";
 
-tl::unexpected<Error> unfit(const fs::path& path, const std::string& why) {
+std::unexpected<Error> unfit(const fs::path& path, const std::string& why) {
   return fail(ErrorCode::precondition, "data directory '" + path.string() + "' " + why);
 }
 
-tl::unexpected<Error> damaged_directory(const fs::path& path, const std::string& what) {
+std::unexpected<Error> damaged_directory(const fs::path& path, const std::string& what) {
   return fail(ErrorCode::data_damaged, "data directory '" + path.string() + "'" + what +
                                            ". Nothing was changed. Restore the whole directory from a copy");
 }
@@ -59,7 +59,7 @@ Result<void> check_not_in_use(const std::string& path, rocksdb::Env& env) {
   return {};
 }
 
-tl::unexpected<Error> not_ours(const std::string& path) {
+std::unexpected<Error> not_ours(const std::string& path) {
   return unfit(path,
                "holds a RocksDB database of another program. Nothing was changed. Choose an empty directory or one "
                "that does not exist yet");

@@ -73,7 +73,7 @@ Result<void> give_name(const fs::path& finished, const fs::path& name) {
 
 }  // namespace
 
-tl::unexpected<Error> unfit_directory(const std::string& path, const std::string& why) {
+std::unexpected<Error> unfit_directory(const std::string& path, const std::string& why) {
   return fail(ErrorCode::precondition, "'" + path + "' " + why);
 }
 

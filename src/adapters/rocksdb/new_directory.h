@@ -15,7 +15,7 @@ namespace armazem::rocks {
 inline constexpr const char* partial_suffix = ".partial";
 
 // Returns "'`path`' `why`" as precondition.
-[[nodiscard]] tl::unexpected<Error> unfit_directory(const std::string& path, const std::string& why);
+[[nodiscard]] std::unexpected<Error> unfit_directory(const std::string& path, const std::string& why);
 
 // Lets `write` fill and sync an empty directory below `to`.partial, and then gives that the name `to`, which must be new
 // or empty. It replaces what an earlier try has left, unless the directory `in_use` lies there.

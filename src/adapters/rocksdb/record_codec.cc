@@ -33,7 +33,7 @@ static_assert(limits::history_entries_min == 8, "stored: what the flags count wi
 constexpr std::uint8_t long_history = 9;
 constexpr std::uint8_t long_history_from_the_start = 10;
 
-tl::unexpected<Error> damaged_record(std::string_view what) {
+std::unexpected<Error> damaged_record(std::string_view what) {
   return fail(ErrorCode::data_damaged, "stored record: " + std::string(what));
 }
 

@@ -266,7 +266,7 @@ class EmbeddedStore final : public RocksdbStore {
     [[nodiscard]] bool is_lost() const noexcept override { return snapshot_.expired(); }
 
    private:
-    static tl::unexpected<Error> lost() {
+    static std::unexpected<Error> lost() {
       return fail(ErrorCode::unavailable, "the database was opened again meanwhile");
     }
 

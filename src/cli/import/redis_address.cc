@@ -18,7 +18,7 @@ std::string scheme_of(std::string_view url) { return io::lower_case(io::without_
 OrFailure<RedisAddress> parse_redis_url(std::string_view text, const std::string& ca_file, const std::string& flag) {
   const auto wrong_redis_url = [&flag](const std::string& why) {
     const std::string form = ". Write redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE], or rediss://… for TLS";
-    return tl::unexpected(Failure{client_exit::usage, flag + ": " + why + form});
+    return std::unexpected(Failure{client_exit::usage, flag + ": " + why + form});
   };
   text = io::without_blanks(text);
   const std::string scheme = scheme_of(text);
@@ -40,7 +40,7 @@ OrFailure<RedisAddress> parse_redis_url(std::string_view text, const std::string
   if (!url->tls && !ca_file.empty()) return wrong_redis_url(flag + "-ca-file is given, but the URL has no TLS");
   if (!url->tls) return address;
   auto context = io::TlsContext::for_client(ca_file);
-  if (!context) return tl::unexpected(Failure{client_exit::local_data, flag + "-ca-file: " + context.error().message});
+  if (!context) return std::unexpected(Failure{client_exit::local_data, flag + "-ca-file: " + context.error().message});
   address.tls = std::move(*context);
   return address;
 }
@@ -64,7 +64,7 @@ OrFailure<RedisAddress> redis_address_of(const ClientOptions& options) {
   if (!address) return address;
   if (!options.redis_password_file.empty()) {
     Result<std::string> password = io::read_password_file(options.redis_password_file);
-    if (!password) return tl::unexpected(Failure{client_exit::local_data, printable(password.error().message)});
+    if (!password) return std::unexpected(Failure{client_exit::local_data, printable(password.error().message)});
     address->password = std::move(*password);
   }
   // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment

@@ -14,7 +14,7 @@ namespace armazem::cli {
 
 // A Failure has the exit code, which an Error lacks.
 template <class T>
-using OrFailure = tl::expected<T, Failure>;
+using OrFailure = std::expected<T, Failure>;
 
 struct RedisAddress {
   io::HostPort host;

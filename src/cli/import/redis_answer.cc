@@ -10,7 +10,7 @@ constexpr std::string_view resp_line_end = "\r\n";
 constexpr std::size_t resp_line_bytes_max = std::size_t{64} << 10;
 constexpr std::int64_t resp_length_max = std::int64_t{1} << 40;  // sums of lengths cannot overflow
 
-tl::unexpected<Error> not_redis() { return fail(ErrorCode::internal, "the answer does not come from Redis"); }
+std::unexpected<Error> not_redis() { return fail(ErrorCode::internal, "the answer does not come from Redis"); }
 
 }  // namespace
 

@@ -83,7 +83,7 @@ Task<OrFailure<bool>> RedisSource::read_more() {
     if (unread_.empty()) co_await find_keys();
     co_await read_values();
   }
-  if (const std::optional<Failure>& failure = redis_.failure()) co_return tl::unexpected(*failure);
+  if (const std::optional<Failure>& failure = redis_.failure()) co_return std::unexpected(*failure);
   co_return true;
 }
 

@@ -49,11 +49,11 @@ bool looks_western(std::string_view bytes) {
 
 }  // namespace
 
-tl::unexpected<Error> wrong_in_line(std::uint64_t line, std::string_view why) {
+std::unexpected<Error> wrong_in_line(std::uint64_t line, std::string_view why) {
   return fail(ErrorCode::invalid_argument, "line " + std::to_string(line) + ": " + std::string(why));
 }
 
-tl::unexpected<Error> entry_too_large(std::uint64_t line) {
+std::unexpected<Error> entry_too_large(std::uint64_t line) {
   return wrong_in_line(line, "an entry is larger than " + std::to_string(entry_bytes_max >> 20U) + " MiB");
 }
 

@@ -20,8 +20,8 @@ namespace armazem::cli {
 
 // No server takes a larger batch, so a larger line or entry could never be stored.
 inline constexpr std::size_t entry_bytes_max = 2 * limits::value_bytes_max;
-[[nodiscard]] tl::unexpected<Error> entry_too_large(std::uint64_t line);
-[[nodiscard]] tl::unexpected<Error> wrong_in_line(std::uint64_t line, std::string_view why);
+[[nodiscard]] std::unexpected<Error> entry_too_large(std::uint64_t line);
+[[nodiscard]] std::unexpected<Error> wrong_in_line(std::uint64_t line, std::string_view why);
 
 class TextInput {
  public:

@@ -7,7 +7,7 @@ resources:
 images:
   - name: registry.example/armazem
     newName: registry.example/team/armazem
-    newTag: "0.6.0"
+    newTag: "0.7.0"
 patches:
   - target: {kind: Ingress, name: armazem}
     patch: |

@@ -20,7 +20,7 @@ constexpr std::size_t batch_bytes_kept = std::size_t{8} << 20;
 constexpr std::size_t spare_batches_max = 8;
 constexpr std::size_t spare_batch_bytes_max = std::size_t{256} << 10;
 
-tl::unexpected<Error> after_failed_write() {
+std::unexpected<Error> after_failed_write() {
   return fail(ErrorCode::unavailable, "the database stopped writing, because an earlier write has failed");
 }
 
