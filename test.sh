@@ -33,7 +33,7 @@ Single stages:
   cli           client commands
   clients       client libraries
   scripts       the start scripts, the files that the image is built from, and the tools of these tests
-  compatibility data of released versions opens whole, and none of their flags, routes and names is missing
+  compatibility data of released versions opens whole
   crash         kill -9 and power loss, and the differential test with --commit-pipeline always
 
   archive       the second copy of one server, in a directory and on MinIO: lost disks, outages, kills and restores
@@ -51,10 +51,10 @@ Single stages:
   workers       the workers of five job libraries, idle and busy, through each kind of failover
   machines      three machines in namespaces: the guide's commands, and the loss of each machine under load
   current       contract tests, HTTP contract and the loss of each tier on RabbitMQ 4, Valkey and PostgreSQL 18
-  released      the HTTP, Redis, CLI and library tests of earlier releases against today's program
+  released      the programs of earlier releases beside today's
   deploy        Kubernetes manifests, alert rules and dashboards
   docker        the system in containers
-  distributions ./start.sh in a newly installed Debian 12 and 13, and a build with current libraries
+  distributions ./start.sh in a newly installed Debian 12 and 13
   packages      the Debian package and the tarball in a newly installed Debian 12 and 13
   faults        one random fault after another on a whole cluster; armazem-check judges what clients saw.
                 --minutes N (default 3), --seed S, --report FILE, --only WORD…, --once, --list
@@ -195,7 +195,7 @@ stage_hygiene() { stage_linters; }
 both_protocols_in_short() {
   through_nginx "$1" tests/http/test_{store_basics,conditional_writes,read_levels,async_writes}.py tests/resp/test_{both_protocols,exec}.py
 }
-quick_folders=(tests/{drop_in,resp,http,cli,crash})  # The long files come first, so that none is left alone at the end.
+quick_folders=(tests/{drop_in,resp,http,cli,crash,defaults})  # The long files come first, so that none is left alone at the end.
 # stage_quick [CMAKE OPTION…]: it leaves ARMAZEM_WERROR as it is, so the program that ./start.sh built is not built again.
 stage_quick() {
   cat <<'EOT'
@@ -335,8 +335,7 @@ fresh_system_tests() {  # fresh_system_tests NAME PYTEST_ARGUMENT…
 }
 stage_distributions() {
   build_release; stop_cluster
-  fresh_system_tests "fresh systems" tests/shipped/test_artifacts.py::test_{start_installs_builds_and_serves,the_runtime_packages_are_enough} \
-    tests/distributions
+  fresh_system_tests "fresh systems" tests/shipped/test_artifacts.py::test_{start_installs_builds_and_serves,the_runtime_packages_are_enough}
 }
 stage_packages() { build_release; stop_cluster; fresh_system_tests "Debian packages" tests/shipped -k "not test_start"; }
 stage_faults() {

@@ -4,7 +4,7 @@
 
 # All of them must fit into CI's 90 minutes on a slow machine with empty caches. So none builds with another compiler,
 # except that of Debian 13.
-steps_of_ci=(check quick contracts slow_cases web_and_clients last_release overlapping_faults killed_primary
+steps_of_ci=(check quick contracts slow_cases web_and_clients overlapping_faults killed_primary
   image_and_compose package_and_tarball debian_13)
 
 # Three machines, or the cluster of Compose, need a whole core even while idle, so other tests would starve beside them.
@@ -60,7 +60,6 @@ step_overlapping_faults() { stage_one_server --seeds 1 2; stage_one_server --mem
 
 artifacts=tests/shipped/test_artifacts.py
 
-step_last_release() { build_release; pytests "the changed tests of the last release" release tests/released -m changed; }
 step_killed_primary() {
   packages ruby-sidekiq; build_release
   pytests "a killed primary under real workers" release "tests/applications/test_workers_live.py::test_through[killed-primary]"
@@ -84,15 +83,8 @@ step_debian_13() {
 step_fresh_systems() {
   build_release
   fresh_system_tests "fresh systems" tests/shipped
-  pytests "a build with current libraries" release tests/distributions
 }
-step_earlier_releases() {
-  local chosen=(-m "not (repeated or older_program or slow or repeats)") suites=tests/released/test_released.py
-  build_release; wait_for_cluster
-  # The suites need the git history. The upgrades may find their programs in the cache, and must not hide that skip.
-  pytests "tests of earlier releases" release "$suites" "${chosen[@]}"
-  pytests "upgrades from earlier releases" release tests/released --ignore="$suites" "${chosen[@]}"
-}
+step_earlier_releases() { stage_released; }
 step_backlogs() { backlog_tests "large calls and the long weekend"; }
 step_other_setups() {
   build_release

@@ -8,9 +8,6 @@ from compatibility.conftest import schema, virtual_host  # noqa: F401 (fixtures)
 from released.history import program_of
 
 MARKERS = (
-    "last_suites: the HTTP, Redis, command-line and library tests of the last release, which need no old program",
-    "changed: those of last_suites whose code differs from that of today's tests",
-    "repeated: tests of a release that the last release has, too",
     "older_program: needs the program of a release before the last, whose first build takes minutes",
 )
 

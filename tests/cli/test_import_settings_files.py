@@ -1,4 +1,4 @@
-"""Files of settings whose column `type` has words that Redis uses, too. Every test also passes on release 0.2.0."""
+"""Files of settings whose column `type` has words that Redis uses, too."""
 
 import json
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""What programs may expect of a hash or set of up to 1 MiB. Every test also passes on release 0.2.0."""
+"""What programs may expect of a hash or set of up to 1 MiB."""
 
 import base64
 import contextlib

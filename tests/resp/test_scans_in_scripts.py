@@ -1,4 +1,4 @@
-"""Scans that return a whole collection must not break programs for 0.3.0. Every test also passes on that release."""
+"""A page of a scan fits into a script, and a costly pattern still finds its member."""
 
 import pytest
 
