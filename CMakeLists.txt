@@ -33,7 +33,7 @@ include(web/assets.cmake)  # target armazem_assets
 
 set(ARMAZEM_SOURCES "${CMAKE_SOURCE_DIR}/src")
 if(ARMAZEM_PLANTED_BUGS)
-  include(tests/simulation/plant.cmake)  # changes ARMAZEM_SOURCES
+  include(tests/random/simulation/plant.cmake)  # changes ARMAZEM_SOURCES
 endif()
 
 enable_testing()
@@ -43,7 +43,7 @@ if(ARMAZEM_TESTS)
   add_subdirectory(tests)
 endif()
 if(ARMAZEM_TESTS OR ARMAZEM_FUZZ)
-  add_subdirectory(tests/fuzz)
+  add_subdirectory(tests/random/fuzz)
 endif()
 if(ARMAZEM_BENCH)
   add_subdirectory(bench)

@@ -1,7 +1,7 @@
-// For new files; tests/hygiene/lint.py says which ones are new, and installs the packages.
+// For new files; tests/lint/lint.py says which ones are new, and installs the packages.
 import { createRequire } from "node:module";
 
-const load = createRequire(new URL("tests/hygiene/package.json", import.meta.url));
+const load = createRequire(new URL("tests/lint/package.json", import.meta.url));
 const { defineConfig } = load("eslint/config");
 const javascript = load("@eslint/js");
 const globals = load("globals");
@@ -15,5 +15,5 @@ export default defineConfig(
   { files: ["**/*.{ts,mts,cts}"], extends: [typescript.configs.recommended] },
   { ignores: pages, languageOptions: { globals: globals.node } },
   // Browser tests run in Node.js and send functions to the page.
-  { files: [...pages, "tests/web/**"], languageOptions: { globals: globals.browser } },
+  { files: [...pages, "tests/api/web/**"], languageOptions: { globals: globals.browser } },
 );

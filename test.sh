@@ -91,8 +91,8 @@ esac
 trap 'exit 130' INT  # otherwise Ctrl-C would end one stage and start the next
 
 . tests/support/stages.sh
-. tests/ci/steps.sh
-. tests/ci/plans.sh
+. tests/support/ci/steps.sh
+. tests/support/ci/plans.sh
 . scripts/packages.sh
 . scripts/source_copy.sh
 
@@ -160,42 +160,42 @@ through_nginx() {  # through_nginx NAME PATH…
 tests_without_servers() { ARMAZEM_PROPERTY_SEQUENCES=20000 ARMAZEM_SEEDS=30 ctests release -LE "contract|cluster${1:+|$1}"; }
 contract_tests() { wait_for_cluster; ctests release -L 'contract|cluster'; }
 stage_unit() { build_release; start_cluster; tests_without_servers; contract_tests; }
-stage_http() { build_release; pytests "HTTP contract" release tests/http "${side_by_side[@]}"; }
+stage_http() { build_release; pytests "HTTP contract" release tests/api/http "${side_by_side[@]}"; }
 beside_redis_7_2() {
   ARMAZEM_REDIS_PEER=7.2 pytests "beside Redis 7.2" release \
-    tests/resp/test_{differential*,*_differential,rare_commands,script_codecs}.py "${side_by_side[@]}"
+    tests/api/resp/test_{differential*,*_differential,rare_commands,script_codecs}.py "${side_by_side[@]}"
 }
-stage_resp() { build_release; pytests "Redis protocol" release tests/{resp,drop_in} "${side_by_side[@]}"; beside_redis_7_2; }
-stage_web() { build_release; pytests "documents and pages" release tests/web "${side_by_side[@]}"; }
-stage_cli() { build_release; pytests "client commands" release tests/cli "${side_by_side[@]}"; }
-stage_clients() { build_release; pytests "client libraries" release tests/clients "${side_by_side[@]}"; }
-stage_scripts() { packages lint; build_release; pytests "scripts" release tests/{build,start,ci,hygiene} "${side_by_side[@]}"; }
+stage_resp() { build_release; pytests "Redis protocol" release tests/{api/resp,api/drop_in} "${side_by_side[@]}"; beside_redis_7_2; }
+stage_web() { build_release; pytests "documents and pages" release tests/api/web "${side_by_side[@]}"; }
+stage_cli() { build_release; pytests "client commands" release tests/api/cli "${side_by_side[@]}"; }
+stage_clients() { build_release; pytests "client libraries" release tests/api/clients "${side_by_side[@]}"; }
+stage_scripts() { packages lint; build_release; pytests "scripts" release tests/{shipped/build,shipped/start,support/ci,lint} "${side_by_side[@]}"; }
 released_data() {  # released_data PYTEST_OPTION…
   wait_for_cluster
-  pytests "data and names of released versions" release tests/compatibility -n 6 "$@"
+  pytests "data and names of released versions" release tests/store/compatibility -n 6 "$@"
 }
 stage_compatibility() { build_release; released_data; }
-stage_released() { build_release; wait_for_cluster; pytests "tests of earlier releases" release tests/released; }
+stage_released() { build_release; wait_for_cluster; pytests "tests of earlier releases" release tests/cluster/released; }
 with_the_pipeline_forced() {
   ARMAZEM_TEST_COMMIT_PIPELINE=always ARMAZEM_CRASH_ROUNDS=5 pytests "with --commit-pipeline always" release \
-    tests/crash tests/resp/test_differential.py "${side_by_side[@]}" -m "not slow"
+    tests/store/crash tests/api/resp/test_differential.py "${side_by_side[@]}" -m "not slow"
 }
-stage_crash() { build_release; ctests release -L crash; pytests "kill -9" release tests/crash; with_the_pipeline_forced; }
-stage_archive() { build_release; pytests "the archive" release tests/archive -n 4; }
+stage_crash() { build_release; ctests release -L crash; pytests "kill -9" release tests/store/crash; with_the_pipeline_forced; }
+stage_archive() { build_release; pytests "the archive" release tests/store/archive -n 4; }
 
-lint() { packages lint; run "$1" step /usr/bin/python3 -B tests/hygiene/lint.py ${fail_fast:+--fail-fast} "${@:2}"; }  # lint NAME OPTION…
+lint() { packages lint; run "$1" step /usr/bin/python3 -B tests/lint/lint.py ${fail_fast:+--fail-fast} "${@:2}"; }  # lint NAME OPTION…
 own_rules() {
-  run "names in unity builds" step /usr/bin/python3 tests/hygiene/unique_names.py
-  run "strings that keep their memory" step /usr/bin/python3 tests/hygiene/kept_buffers.py
+  run "names in unity builds" step /usr/bin/python3 tests/lint/unique_names.py
+  run "strings that keep their memory" step /usr/bin/python3 tests/lint/kept_buffers.py
 }
 stage_check() { lint "linters and type checkers on the change" --changed "$@"; own_rules; }
 stage_linters() { lint "linters and type checkers on all files"; own_rules; }
 stage_hygiene() { stage_linters; }
 
 both_protocols_in_short() {
-  through_nginx "$1" tests/http/test_{store_basics,conditional_writes,read_levels,async_writes}.py tests/resp/test_{both_protocols,exec}.py
+  through_nginx "$1" tests/api/http/test_{store_basics,conditional_writes,read_levels,async_writes}.py tests/api/resp/test_{both_protocols,exec}.py
 }
-quick_folders=(tests/{drop_in,resp,http,cli,crash,defaults})  # The long files come first, so that none is left alone at the end.
+quick_folders=(tests/{api/drop_in,api/resp,api/http,api/cli,store/crash,api/defaults})  # The long files come first, so that none is left alone at the end.
 # stage_quick [CMAKE OPTION…]: it leaves ARMAZEM_WERROR as it is, so the program that ./start.sh built is not built again.
 stage_quick() {
   cat <<'EOT'
@@ -216,8 +216,8 @@ EOT
   both_protocols_in_short "the cluster in short: both protocols"
 }
 
-# The code that parses or shares memory between threads. The rest of tests/http gains nothing from a sanitizer.
-sanitized_http=(tests/http/test_{smuggling,chunked,bad_bodies,connection,slow_clients,shutdown,batch,list_stream,watch,ranges,gzip,tls,backup}.py)
+# The code that parses or shares memory between threads. The rest of tests/api/http gains nothing from a sanitizer.
+sanitized_http=(tests/api/http/test_{smuggling,chunked,bad_bodies,connection,slow_clients,shutdown,batch,list_stream,watch,ranges,gzip,tls,backup}.py)
 export TSAN_OPTIONS="halt_on_error=1 suppressions=$PWD/tests/tsan.supp" ASAN_OPTIONS="detect_leaks=1" UBSAN_OPTIONS="print_stacktrace=1"
 sanitized() {  # sanitized PRESET CTEST_OPTION…
   packages build test sanitizers; build "$1"
@@ -237,8 +237,8 @@ stage_tsan() { sanitized tsan -L unit; threads_of_one_server; }
 threads_of_one_server() {
   ARMAZEM_SEEDS=10 ctests tsan -L crash
   ARMAZEM_SLOW=1 ARMAZEM_TEST_COMMIT_PIPELINE=always pytests "the Redis port and the archive (tsan)" tsan -n 3 -m "not slow" \
-    tests/resp/test_{commit_pipeline,plain_gets,blocking,push_serves_waiter,pubsub,exec,key_filter,tracking}.py \
-    tests/archive/test_restore.py
+    tests/api/resp/test_{commit_pipeline,plain_gets,blocking,push_serves_waiter,pubsub,exec,key_filter,tracking}.py \
+    tests/store/archive/test_restore.py
 }
 
 stage_simulation() {
@@ -255,14 +255,14 @@ simulate() {  # simulate SEEDS
   build_release
   run "simulation of $1 seeds" step build/release/bin/simulation --seeds "$1" --jobs 2
   build planted
-  run "planted bugs" step build/planted/bin/simulation --planted-bugs tests/simulation/planted_bugs.txt --jobs 2
+  run "planted bugs" step build/planted/bin/simulation --planted-bugs tests/random/simulation/planted_bugs.txt --jobs 2
 }
 
 stage_cluster() {
   build_release; wait_for_cluster
-  pytests "the cluster's servers" release tests/cluster -n 3 --dist loadfile
-  through_nginx "HTTP contract through NGINX" tests/http
-  through_nginx "Redis protocol through HAProxy" tests/resp
+  pytests "the cluster's servers" release tests/cluster/servers -n 3 --dist loadfile
+  through_nginx "HTTP contract through NGINX" tests/api/http
+  through_nginx "Redis protocol through HAProxy" tests/api/resp
 }
 backlog_tests() {  # backlog_tests NAME PYTEST_OPTION…
   packages php-cli php-redis php-laravel-framework ruby-sidekiq
@@ -287,14 +287,14 @@ stage_applications() {
   ARMAZEM_URL="$ARMAZEM_CLUSTER_URL" ARMAZEM_REDIS_URL="$ARMAZEM_CLUSTER_REDIS_URL" \
     pytests "software for Redis on a cluster" release "${software[@]}" -k "not with-key and not two-apis and not kill_9"
 }
-stage_failover() { build_release; wait_for_cluster; pytests "the cluster loses tiers and nodes" release tests/e2e; }
+stage_failover() { build_release; wait_for_cluster; pytests "the cluster loses tiers and nodes" release tests/cluster/e2e; }
 stage_workers() {
   packages ruby-sidekiq; build_release; stop_cluster
   pytests "workers through failovers" release tests/applications/test_workers_live.py
 }
 stage_machines() {
   need_packages machines; build_release; stop_cluster
-  pytests "several machines" release tests/machines tests/applications/test_one_address.py
+  pytests "several machines" release tests/cluster/machines tests/applications/test_one_address.py
 }
 stage_current() {
   local servers status=0
@@ -305,29 +305,29 @@ stage_current() {
   local -x CLUSTER_SERVER_PATH PATH=$PATH  # later stages get Debian's servers again
   eval "$servers"
   wait_for_cluster
-  if pytests "versions of the current servers" release tests/current; then
+  if pytests "versions of the current servers" release tests/cluster/current; then
     contract_tests
     if [ -n "$without_repeats" ]; then
       both_protocols_in_short "both protocols on the current servers, in short"
-      pytests "the current servers lose RabbitMQ" release "tests/e2e/test_tiers_away.py::test_one_tier_away[rabbitmq-stopped]"
+      pytests "the current servers lose RabbitMQ" release "tests/cluster/e2e/test_tiers_away.py::test_one_tier_away[rabbitmq-stopped]"
     else
-      through_nginx "HTTP contract on the current servers" tests/http
-      through_nginx "Redis protocol on the current servers" tests/resp
-      pytests "the current servers lose each tier" release tests/e2e/test_tiers_away.py
+      through_nginx "HTTP contract on the current servers" tests/api/http
+      through_nginx "Redis protocol on the current servers" tests/api/resp
+      pytests "the current servers lose each tier" release tests/cluster/e2e/test_tiers_away.py
     fi
     stop_cluster
-    pytests "lost and full disks of the current brokers, and doctor" release tests/cluster/test_{{lost,full}_broker_disk,doctor_*}.py \
+    pytests "lost and full disks of the current brokers, and doctor" release tests/cluster/servers/test_{{lost,full}_broker_disk,doctor_*}.py \
       -n 3 --dist loadfile
   fi
   stop_cluster
 }
-stage_deploy() { need_packages deploy; build_release; wait_for_cluster; pytests "deployment" release tests/deploy "${side_by_side[@]}"; }
+stage_deploy() { need_packages deploy; build_release; wait_for_cluster; pytests "deployment" release tests/shipped/deploy "${side_by_side[@]}"; }
 docker_tests() {  # docker_tests NAME PATH…
   # Without Docker the tests are skipped, with the reason.
   need_packages docker || true
   pytests "$1" release "${@:2}"
 }
-stage_docker() { build_release; stop_cluster; docker_tests "the system in containers" tests/docker; }
+stage_docker() { build_release; stop_cluster; docker_tests "the system in containers" tests/shipped/docker; }
 fresh_system_tests() {  # fresh_system_tests NAME PYTEST_ARGUMENT…
   # Without debootstrap or lintian their tests are skipped, with the reason.
   need_packages package-test || true
@@ -335,37 +335,37 @@ fresh_system_tests() {  # fresh_system_tests NAME PYTEST_ARGUMENT…
 }
 stage_distributions() {
   build_release; stop_cluster
-  fresh_system_tests "fresh systems" tests/shipped/test_artifacts.py::test_{start_installs_builds_and_serves,the_runtime_packages_are_enough}
+  fresh_system_tests "fresh systems" tests/shipped/packages/test_artifacts.py::test_{start_installs_builds_and_serves,the_runtime_packages_are_enough}
 }
-stage_packages() { build_release; stop_cluster; fresh_system_tests "Debian packages" tests/shipped -k "not test_start"; }
+stage_packages() { build_release; stop_cluster; fresh_system_tests "Debian packages" tests/shipped/packages -k "not test_start"; }
 stage_faults() {
   [ -x /usr/bin/python3 ] || need_packages python3
-  case " $* " in *" --list "*|*" --help "*|*" -h "*) /usr/bin/python3 tests/faults/campaign.py "$@"; exit ;; esac
-  /usr/bin/python3 tests/faults/campaign.py "$@" --list >/dev/null || exit 2
+  case " $* " in *" --list "*|*" --help "*|*" -h "*) /usr/bin/python3 tests/random/faults/campaign.py "$@"; exit ;; esac
+  /usr/bin/python3 tests/random/faults/campaign.py "$@" --list >/dev/null || exit 2
   need_packages faults; build_release; stop_cluster
-  pytests "checker and fault campaign" release tests/checker tests/faults
+  pytests "checker and fault campaign" release tests/random/checker tests/random/faults
   [ $# -gt 0 ] || set -- --minutes 3 --rate 300 ${ARMAZEM_TEST_SEED:+--seed "$ARMAZEM_TEST_SEED"}
   run "faults on a whole cluster" step env ARMAZEM_BIN="$PWD/build/release/bin/armazem" PYTHONDONTWRITEBYTECODE=1 \
-    /usr/bin/python3 tests/faults/campaign.py "$@"
+    /usr/bin/python3 tests/random/faults/campaign.py "$@"
 }
 stage_operator() {
   need_packages faults; build_release; stop_cluster
   [ $# -gt 0 ] || set -- ${ARMAZEM_TEST_SEED:+--seed "$ARMAZEM_TEST_SEED"}
   run "an operator on a whole cluster" step env ARMAZEM_BIN="$PWD/build/release/bin/armazem" \
-    /usr/bin/python3 -B tests/faults/operator_campaign.py "$@"
+    /usr/bin/python3 -B tests/random/faults/operator_campaign.py "$@"
 }
 stage_one_server() {
   packages faults ruby-sidekiq e2fsprogs; build_release; stop_cluster
-  run "faults on one server${*:+ ($*)}" optional_step /usr/bin/python3 -B tests/faults/one_server.py \
+  run "faults on one server${*:+ ($*)}" optional_step /usr/bin/python3 -B tests/random/faults/one_server.py \
     --program build/release/bin/armazem "$@"
 }
 stage_extras() {
   # Without Java or Maven the JMeter tests are skipped, with the reason.
   need_packages load || true
   build_release
-  ARMAZEM_TEST_TLS=1 pytests "HTTP over TLS" release tests/http/test_{store_basics,batch,list,list_stream,ranges,gzip,conditional_writes,shutdown}.py "${side_by_side[@]}"
-  pytests "examples, the JMeter plan and the benchmark" release tests/examples tests/load
-  pytests "packages of clients, and tools that read the OpenAPI document" release tests/{web,clients,http} -m installs "${side_by_side[@]}"
+  ARMAZEM_TEST_TLS=1 pytests "HTTP over TLS" release tests/api/http/test_{store_basics,batch,list,list_stream,ranges,gzip,conditional_writes,shutdown}.py "${side_by_side[@]}"
+  pytests "examples, the JMeter plan and the benchmark" release tests/api/examples tests/shipped/load
+  pytests "packages of clients, and tools that read the OpenAPI document" release tests/{api/web,api/clients,api/http} -m installs "${side_by_side[@]}"
   build release -DARMAZEM_BENCH=ON
 }
 
@@ -377,7 +377,7 @@ stage_fuzz() {
     *) unknown_option "./test.sh fuzz" "$1" --minutes ;;
   esac
   packages build sanitizers
-  run "fuzzing, $minutes min each" step env ARMAZEM_FUZZ_SECONDS=$((minutes * 60)) tests/fuzz/run.sh
+  run "fuzzing, $minutes min each" step env ARMAZEM_FUZZ_SECONDS=$((minutes * 60)) tests/random/fuzz/run.sh
 }
 stage_ageing() {
   local minutes=15
@@ -388,9 +388,9 @@ stage_ageing() {
   esac
   build_release
   run "ageing, $minutes min" step env ARMAZEM_BIN="$PWD/build/release/bin/armazem" PYTHONDONTWRITEBYTECODE=1 \
-    PYTHONPATH=tests:scripts /usr/bin/python3 -m ageing.run --minutes "$minutes"
+    PYTHONPATH=tests:tests/cluster:tests/random:scripts /usr/bin/python3 -m ageing.run --minutes "$minutes"
 }
-stage_soak() { build_release; run "kill -9, 200 rounds" step /usr/bin/python3 tests/crash/test_kill9.py --rounds 200 --writers 32; }
+stage_soak() { build_release; run "kill -9, 200 rounds" step /usr/bin/python3 tests/store/crash/test_kill9.py --rounds 200 --writers 32; }
 
 # step_options OTHER_OPTION STEPS WORD…: reads --absent with one of STEPS. Sets `has_option` if the other one is there.
 step_options() {

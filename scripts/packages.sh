@@ -13,7 +13,7 @@ quick_test_packages="libgtest-dev libgmock-dev python3 python3-pytest python3-py
 test_packages="$quick_test_packages chromium-headless-shell groff-base zsh fish pgbouncer apache2-utils python3-requests
   libspring-web-java libjackson2-databind-java python3-venv zstd"
 sanitizer_packages="clang-19 libclang-rt-19-dev llvm-19"  # llvm-19 puts the names of functions into reports.
-# For tests/hygiene/lint.py. Its other tools are too old in Debian 12, and come from PyPI and npm.
+# For tests/lint/lint.py. Its other tools are too old in Debian 12, and come from PyPI and npm.
 lint_packages="clang-19 clang-format-19 clang-tools-19 libgtest-dev libgmock-dev shellcheck git python3 python3-venv"
 # For the Debian package and the portable archive, and for their tests.
 package_packages="dpkg-dev file patchelf python3"
@@ -25,17 +25,17 @@ runtime_packages="libboost-json1.81.0 librocksdb7.8 libssl3 zlib1g libprometheus
 cluster_packages="python3 rabbitmq-server redis-server postgresql patroni python3-psycopg2 python3-etcd etcd-server
   haproxy nginx-light pgbackrest curl"
 # For the tests of deploy/: promtool. If the system's Go is too old for the manifests, Go comes from PyPI
-# (tests/deploy/manifests.py).
+# (tests/shipped/deploy/manifests.py).
 deploy_packages="prometheus python3-yaml python3-venv"
 
-# The system in containers, and replacements for images if there is no registry (tests/docker).
+# The system in containers, and replacements for images if there is no registry (tests/shipped/docker).
 docker_packages="docker.io iptables"
 docker_test_packages="python3 debootstrap binutils ruby-sidekiq"
 # The load test with JMeter. JMeter itself comes from Maven Central (load/jmeter.sh). maven installs Java, too.
 load_packages="python3 maven wrk"
 # The fault campaign drops packets and uses its own namespaces.
 faults_packages="nftables iproute2 util-linux libfaketime e2fsprogs"
-# tests/machines makes machines of namespaces, and captures their packets.
+# tests/cluster/machines makes machines of namespaces, and captures their packets.
 machines_packages="iproute2 util-linux procps tcpdump nftables keepalived ruby-sidekiq"
 
 # Debian 12's default Boost is too old, so we name a newer version. Later releases have a new enough default and no

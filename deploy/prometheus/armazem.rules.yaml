@@ -2,7 +2,7 @@
 # section with the same name for each alert. `runbook_url` is relative to the repository; replace it if you publish the
 # guide elsewhere.
 #
-# The limits suit a service that usually answers within milliseconds. tests/deploy/ has a firing and a quiet case for
+# The limits suit a service that usually answers within milliseconds. tests/shipped/deploy/ has a firing and a quiet case for
 # each alert.
 groups:
   - name: armazem-recorded

@@ -1,4 +1,4 @@
-// What client commands parse and print, without a server. tests/cli/ runs the commands themselves.
+// What client commands parse and print, without a server. tests/api/cli/ runs the commands themselves.
 #include "cli/client.h"
 
 #include <gtest/gtest.h>

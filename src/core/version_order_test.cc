@@ -28,7 +28,7 @@ struct Vector {
 };
 
 std::vector<Vector> load() {
-  std::ifstream file(test::source_path("tests/vectors/version_order.json"));
+  std::ifstream file(test::source_path("tests/api/vectors/version_order.json"));
   const std::string content{std::istreambuf_iterator<char>(file), {}};
   std::vector<Vector> vectors;
   const boost::json::value file_json = boost::json::parse(content);

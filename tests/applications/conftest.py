@@ -6,7 +6,7 @@ import pytest
 
 from cluster import Cluster, ports
 from endpoint import Endpoint
-from resp.conftest import server  # noqa: F401 (with ARMAZEM_URL and ARMAZEM_REDIS_URL it is that cluster)
+from api.resp.conftest import server  # noqa: F401 (with ARMAZEM_URL and ARMAZEM_REDIS_URL it is that cluster)
 from support import api_keys
 from support.cluster_view import ClusterView
 from support.scratch import scratch_directory

@@ -1,6 +1,6 @@
 """Finds strings that are emptied by `text = std::string()`: that keeps their memory. core/text.h gives it back.
 
-Usage: python3 tests/hygiene/kept_buffers.py
+Usage: python3 tests/lint/kept_buffers.py
 """
 import re
 import subprocess

@@ -26,7 +26,7 @@ CONFIGURATIONS = {
     Language.CPP: {".clang-format"},
     Language.PYTHON: {"ruff.toml", "mypy.ini", "tests/support/locks/ruff.txt", "tests/support/locks/mypy.txt"},
     Language.SHELL: {".shellcheckrc"},
-    Language.JAVASCRIPT: {"eslint.config.mjs", "jsconfig.json", "tests/hygiene/package-lock.json"},
+    Language.JAVASCRIPT: {"eslint.config.mjs", "jsconfig.json", "tests/lint/package-lock.json"},
 }
 TIDY_CONFIGURATION = {".clang-tidy", "tests/support/locks/clang-tidy.txt"}
 

@@ -62,7 +62,7 @@ class Repository:
         ]
         self.write({f"{build}/compile_commands.json": json.dumps(entries)})
 
-    def lint(self, *arguments, status, program=ROOT / "tests/hygiene/lint.py"):
+    def lint(self, *arguments, status, program=ROOT / "tests/lint/lint.py"):
         command = [sys.executable, program, "--repository", self.path, "--baseline", self.baseline]
         command += ["--build", "build/lint", *arguments]
         done = subprocess.run(command, cwd=self.path, env=self.environment, capture_output=True, text=True, timeout=900)
@@ -323,7 +323,7 @@ def test_a_shallow_clone_is_refused(repository, tmp_path):
 
 def test_tools_that_cannot_be_installed_fail_the_check(repository, tmp_path):
     checkout, programs = tmp_path / "checkout", tmp_path / "bin"
-    for folder in ("tests/hygiene", "tests/support", "scripts"):
+    for folder in ("tests/lint", "tests/support", "scripts"):
         shutil.copytree(ROOT / folder, checkout / folder, ignore=shutil.ignore_patterns("node_modules"))
     repository.environment["XDG_CACHE_HOME"] = str(tmp_path / "file")
     (tmp_path / "file").write_text("This file is in the way of PyPI's packages.\n")
@@ -332,7 +332,7 @@ def test_tools_that_cannot_be_installed_fail_the_check(repository, tmp_path):
         (programs / name).symlink_to(shutil.which(name))
     repository.environment |= {"PATH": str(programs), "ARMAZEM_SKIP_INSTALL": "1"}
     repository.write({"a.py": "a = 1\n", "a.sh": "#!/bin/sh\n", "a.js": "export {};\n"})
-    output = repository.lint(status=2, program=checkout / "tests/hygiene/lint.py")
+    output = repository.lint(status=2, program=checkout / "tests/lint/lint.py")
     assert "ruff check: NOT CHECKED. ruff could not be installed" in output
     assert "ShellCheck: NOT CHECKED. shellcheck is not installed" in output
     assert "ESLint: NOT CHECKED. npm is not installed" in output

@@ -1,7 +1,7 @@
 """Finds functions and types that two files of one CMake target define in unnamed namespaces.
 
 The release build compiles the files of a target together, so equal names there are an error or, worse, an overload: a call
-then silently chooses the neighbour's function. Usage: python3 tests/hygiene/unique_names.py
+then silently chooses the neighbour's function. Usage: python3 tests/lint/unique_names.py
 """
 import collections
 import re

@@ -1,4 +1,4 @@
-// Needs a running server or cluster at ARMAZEM_URL. tests/clients/test_typescript_client.py starts one.
+// Needs a running server or cluster at ARMAZEM_URL. tests/api/clients/test_typescript_client.py starts one.
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { test } from 'node:test';

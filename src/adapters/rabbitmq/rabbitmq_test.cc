@@ -1,4 +1,4 @@
-// The parts of the RabbitMQ adapter that need no broker. tests/contract tries the whole.
+// The parts of the RabbitMQ adapter that need no broker. tests/store/contract tries the whole.
 #include <gtest/gtest.h>
 
 #include <array>

@@ -4,7 +4,7 @@
 // log or not. After such a failure the database is closed and opened again, once there is room: what a restart would
 // do, and what the tests cut the power for. Until then reads continue in the old one. DB::Resume looks simpler, but
 // RocksDB 7.8 was seen to wait in it for ever, and to abort when it met the log that had failed
-// (tests/contract/rocksdb_disk_full_test.cc, a few runs in a hundred).
+// (tests/store/contract/rocksdb_disk_full_test.cc, a few runs in a hundred).
 //
 // Thread rule: what readers, health and metrics use, from any thread; the rest on the writer's strand. Only
 // that replaces the engine, so it may use it without asking. The committer's thread may call `write` meanwhile.

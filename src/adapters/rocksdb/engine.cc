@@ -128,7 +128,7 @@ rocksdb::ColumnFamilyOptions changes_options(const RocksdbOptions& options, rock
   family.compaction_style = rocksdb::kCompactionStyleFIFO;
   family.compaction_options_fifo.max_table_files_size = options.change_log_bytes_max;
   // Small tables, as restarts leave them, are not put together: RocksDB 7.8 then lost the oldest changes after some
-  // power losses (tests/crash/power_loss_test.cc found it).
+  // power losses (tests/store/crash/power_loss_test.cc found it).
   family.compaction_options_fifo.allow_compaction = false;
   // Age must drop nothing: an empty log counts as damage. With FIFO compaction, RocksDB 7.8 replaces a `ttl` of 0 by
   // `periodic_compaction_seconds`, which is 30 days unless it is set.

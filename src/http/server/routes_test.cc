@@ -47,7 +47,7 @@ TEST(RouteTable, AllButPagesAndHealthNeedAKeyAndNameAPermission) {
     }
     EXPECT_EQ(row.key, KeyNeed::always);
     ASSERT_TRUE(action.permission.has_value());
-    // tests/http/test_rights.py has the checks that these two handlers make.
+    // tests/api/http/test_rights.py has the checks that these two handlers make.
     EXPECT_EQ(action.permission->in_handler,
               row.route == Route::batch || row.route == Route::watch || row.path.starts_with("/queues/"));
   });

@@ -1,4 +1,4 @@
-"""Fixtures of the tests of client commands; the server's is in ../conftest.py."""
+"""Fixtures of the tests of client commands; the server's is in tests/conftest.py."""
 import subprocess
 
 import pytest

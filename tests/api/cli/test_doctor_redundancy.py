@@ -1,6 +1,6 @@
 """`armazem doctor --redundancy` with stand-ins for Patroni and etcd, which also give rare and wrong answers.
 
-tests/cluster/test_degraded.py has the real servers.
+tests/cluster/servers/test_degraded.py has the real servers.
 """
 
 import contextlib

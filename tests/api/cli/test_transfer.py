@@ -167,7 +167,7 @@ def test_an_export_that_is_cut_in_a_pipe(two, make_client):
 
 
 def in_the_older_form(export):
-    """Without the end line and without `written_at`. tests/compatibility imports a real one."""
+    """Without the end line and without `written_at`. tests/store/compatibility imports a real one."""
     entries = [json.loads(line) for line in export.splitlines()[:-1]]
     return [json.dumps({name: value for name, value in entry.items() if name != "written_at"}).encode() + b"\n" for entry in entries]
 

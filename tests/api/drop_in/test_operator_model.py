@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from drop_in.operator_model import Operator
+from api.drop_in.operator_model import Operator
 
 # With these, 0.5.0 mixes two times, takes a neighbour's files, prefers an old log, and deletes unsaved writes.
 # The last one has logs of two stores with the same sequence numbers, on which RocksDB aborts.

@@ -9,7 +9,7 @@ import pytest
 
 from support.wait import SCALE
 
-EXAMPLES = Path(__file__).resolve().parents[2] / "examples"
+EXAMPLES = Path(__file__).resolve().parents[3] / "examples"
 LANGUAGES = {
     "python": ("python3", ["python3", EXAMPLES / "python/store.py"]),
     "javascript": ("node", ["node", EXAMPLES / "javascript/store.mjs"]),

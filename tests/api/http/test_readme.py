@@ -13,20 +13,20 @@ READMES = ["README.md", "README.pt.md"]
 VERSION = r"[0-9a-f]{8}-[0-9a-f]{4}-7[0-9a-f]{3}-[0-9a-f]{4}-[0-9a-f]{12}"
 # What is not run here, and why.
 NOT_RUN = {
-    "scripts/release.sh --dry-run": "builds for minutes; tests/shipped runs it",
-    "sudo apt install ./build/release/0.7.0/armazem_*.deb": "needs root and changes the machine; tests/shipped does it in a fresh system",
-    "./start.sh --redis-port 6379": "takes a fixed port; tests/start runs it with a free one",
+    "scripts/release.sh --dry-run": "builds for minutes; tests/shipped/packages runs it",
+    "sudo apt install ./build/release/0.7.0/armazem_*.deb": "needs root and changes the machine; tests/shipped/packages does it in a fresh system",
+    "./start.sh --redis-port 6379": "takes a fixed port; tests/shipped/start runs it with a free one",
     "./test.sh": "is what runs this test",
-    "docker build -f deploy/Dockerfile -t armazem .": "builds for minutes; tests/docker runs it",
+    "docker build -f deploy/Dockerfile -t armazem .": "builds for minutes; tests/shipped/docker runs it",
     "docker run -d --name armazem --log-driver local -p 127.0.0.1:8000:8000 -p 127.0.0.1:6379:6379 -v armazem-data:/var/lib/armazem armazem":
-        "needs that image; tests/docker runs it",
-    "docker exec armazem cat /var/lib/armazem/api-key": "needs that container; tests/docker runs it",
-    "./start.sh --docker --store patroni": "starts a whole cluster; tests/docker runs it",
-    "./start.sh --cluster": "starts 20 processes on fixed ports; tests/cluster and tests/e2e start theirs",
+        "needs that image; tests/shipped/docker runs it",
+    "docker exec armazem cat /var/lib/armazem/api-key": "needs that container; tests/shipped/docker runs it",
+    "./start.sh --docker --store patroni": "starts a whole cluster; tests/shipped/docker runs it",
+    "./start.sh --cluster": "starts 20 processes on fixed ports; tests/cluster/servers and tests/cluster/e2e start theirs",
     "./start.sh --cluster --status": "needs the cluster of the line before",
     "./stop.sh": "would stop a cluster that is not the test's",
     "./stop.sh --docker": "would stop containers that are not the test's",
-    "load/run.sh": "downloads JMeter; tests/load runs it with a few users",
+    "load/run.sh": "downloads JMeter; tests/shipped/load runs it with a few users",
 }
 
 
@@ -82,6 +82,6 @@ def test_commands_give_what_is_shown(reader, readme):
 
 @pytest.mark.parametrize("readme", READMES)
 def test_the_line_that_replaces_redis_is_that_of_the_manual(readme):
-    """tests/docker follows the manual's page."""
+    """tests/shipped/docker follows the manual's page."""
     for words in ("image: armazem-redis", "docker build"):
         assert block_of("use/replace-redis.md", words).strip() in (ROOT / readme).read_text("utf-8")

@@ -6,7 +6,7 @@ from commands_page import PAGE, current_page
 
 
 def test_the_list_of_commands_is_current(redis):
-    assert PAGE.read_text("utf-8") == current_page(redis), "run python3 tests/resp/commands_page.py"
+    assert PAGE.read_text("utf-8") == current_page(redis), "run python3 tests/api/resp/commands_page.py"
 
 
 def test_names_and_collections_over_http(redis, client, key):

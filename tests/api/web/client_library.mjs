@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { base, visit } from './browser.mjs';
 
-const library = new URL('../../clients/typescript/dist/', import.meta.url);
+const library = new URL('../../../clients/typescript/dist/', import.meta.url);
 
 await visit('/', {}, async (page) => {
   await page.route(`${base}/library/*.js`, async (route) => {

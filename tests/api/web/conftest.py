@@ -1,4 +1,4 @@
-"""What the web tests need besides the server (whose fixture is in ../conftest.py): tools from npm, a place for pictures."""
+"""What the web tests need besides the server (whose fixture is in tests/conftest.py): tools from npm, a place for pictures."""
 import os
 import subprocess
 import tempfile

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, readdirSync } from 'node:fs';
 
-const folder = new URL('../../web/console/', import.meta.url);
+const folder = new URL('../../../web/console/', import.meta.url);
 globalThis.localStorage = { getItem: () => 'en' };
 const load = (name) => import(new URL(name, folder));
 

@@ -1,14 +1,14 @@
 // Serves the console from web/console and everything else from a running server, so that work on it needs no compiler:
 //
 //   ./armazem serve &
-//   node tests/web/preview.mjs http://127.0.0.1:8000 8080      then open http://127.0.0.1:8080
+//   node tests/api/web/preview.mjs http://127.0.0.1:8000 8080      then open http://127.0.0.1:8080
 //
 // The scenarios in this folder accept the second address, too.
 import { readFile } from 'node:fs/promises';
 import http from 'node:http';
 
 const [server, port] = process.argv.slice(2);
-const folder = new URL('../../web/console/', import.meta.url);
+const folder = new URL('../../../web/console/', import.meta.url);
 const TYPES = { html: 'text/html', css: 'text/css', js: 'text/javascript', svg: 'image/svg+xml' };
 const policy = (await fetch(server, { method: 'HEAD' })).headers.get('Content-Security-Policy');
 

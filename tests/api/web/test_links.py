@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = Path(__file__).resolve().parents[3]
 FILES = [ROOT / name for name in subprocess.run(["git", "ls-files", "--cached", "--others", "--exclude-standard", "*.md", "docs/**"],
                                                 cwd=ROOT, capture_output=True, text=True, check=True).stdout.splitlines()]
 DOCUMENTS = sorted({path for path in FILES if path.suffix == ".md" and path.exists()})
@@ -34,7 +34,7 @@ def test_links_lead_somewhere(document):
 
 
 def test_pages_that_programs_and_comments_name_exist():
-    command = ["git", "grep", "-oE", r"\bdocs/[a-z/-]+\.md(#[a-z-]+)?", "--", ".", ":!tests/compatibility/fixtures"]
+    command = ["git", "grep", "-oE", r"\bdocs/[a-z/-]+\.md(#[a-z-]+)?", "--", ".", ":!tests/store/compatibility/fixtures"]
     found = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout.splitlines()
     named = [(line, *line.partition(":")[2].partition("#")[::2]) for line in found]
     assert [line for line, page, anchor in named if not (ROOT / page).exists()

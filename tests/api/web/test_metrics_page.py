@@ -10,7 +10,7 @@ NAME = re.compile(r'"((?:armazem|process)_[a-z_]+?)(?:_sum|_count|_bucket)?"')
 
 
 def test_the_page_is_current():
-    assert PAGE.read_text("utf-8") == current_page(), "run python3 tests/web/metrics_page.py"
+    assert PAGE.read_text("utf-8") == current_page(), "run python3 tests/api/web/metrics_page.py"
 
 
 def test_no_metric_of_the_sources_is_missing():

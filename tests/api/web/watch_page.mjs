@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { base, picture, until, visit } from './browser.mjs';
 
-const html = await readFile(new URL('../../examples/javascript/watch.html', import.meta.url), 'utf8');
+const html = await readFile(new URL('../../../examples/javascript/watch.html', import.meta.url), 'utf8');
 
 await visit('/', {}, async (page) => {
   await page.route(`${base}/watch.html**`, (route) => route.fulfill({ contentType: 'text/html', body: html }));

@@ -1,6 +1,6 @@
 """Every command of the operator's pages runs as it is written, with a good and a bad input.
 
-test_backup_commands.py has those for dumps, and tests/current/test_newer_servers.py those for newer servers.
+test_backup_commands.py has those for dumps, and tests/cluster/current/test_newer_servers.py those for newer servers.
 """
 
 import contextlib
@@ -18,7 +18,7 @@ from support.guide import Shell, commands, guide
 from support.server import ROOT, Server
 from support.wait import until
 
-PACKAGE = "needs an installed package; tests/shipped upgrades, restarts, removes and purges it in a fresh system"
+PACKAGE = "needs an installed package; tests/shipped/packages upgrades, restarts, removes and purges it in a fresh system"
 OF_THE_MACHINE = "is a tool of the machine, and gets no input from Armazém"
 COCKROACH = "needs CockroachDB, and the guide says that it is not tested"
 OF_A_SERVER = "is a server's own tool, and is named without the options that reach that server"
@@ -44,7 +44,7 @@ ONLY_NAMED = {"armazem backup", "armazem doctor", "armazem doctor --redundancy"}
 
 
 def test_no_command_is_left_out():
-    sources = [*(ROOT / "tests/e2e").glob("test_*.py"), *(ROOT / "tests/current").glob("test_*.py")]
+    sources = [*(ROOT / "tests/cluster/e2e").glob("test_*.py"), *(ROOT / "tests/cluster/current").glob("test_*.py")]
     run = {guide(start) for source in sources for start in re.findall(r'\bguide\("([^"]+)"\)', source.read_text())}
     left = [command for command in commands() if command not in run | ONLY_NAMED]
     assert [command for command in left if not command.startswith(tuple(NOT_RUN))] == []

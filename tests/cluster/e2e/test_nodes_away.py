@@ -1,5 +1,5 @@
 """One node of each kind is killed or paused, all at the same moment, while clients run: no request fails beyond the failover
-window, whose length is printed, and no acknowledged write is lost. The fault campaign (tests/faults) takes them away one by one."""
+window, whose length is printed, and no acknowledged write is lost. The fault campaign (tests/random/faults) takes them away one by one."""
 import time
 
 import pytest

@@ -1,6 +1,6 @@
 """Cuts the power of the primary's machine five times, and prints how long the clients of the others pause.
 
-    PYTHONPATH=tests:scripts python3 -m machines.lose_the_primary
+    PYTHONPATH=tests:tests/cluster:tests/random:scripts python3 -m machines.lose_the_primary
 
 It needs root and build/release, and takes about ten minutes. In two rounds, that machine is made etcd's leader just
 before. The exit code is 1 if a pause is longer than 25 s, so use an idle computer.

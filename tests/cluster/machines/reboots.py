@@ -1,6 +1,6 @@
 """Reboots one of three machines under load, again and again, and prints how long the clients of the others pause.
 
-    PYTHONPATH=tests:scripts python3 -m machines.reboots --logs FOLDER
+    PYTHONPATH=tests:tests/cluster:tests/random:scripts python3 -m machines.reboots --logs FOLDER
 
 The machine returns at once, so during the elections. Every second reboot hits the primary's machine, and every
 third stops the machine first. It needs root and build/release. A pause of more than 35 s gives exit code 1.

@@ -1,4 +1,4 @@
-"""`armazem migrate --finish`, and the step of the start scripts that runs it. tests/released has the real 0.2.0."""
+"""`armazem migrate --finish`, and the step of the start scripts that runs it. tests/cluster/released has the real 0.2.0."""
 
 import contextlib
 import subprocess

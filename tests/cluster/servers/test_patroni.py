@@ -1,4 +1,4 @@
-"""PostgreSQL on three nodes: who may do what, and which node takes writes. tests/e2e/test_sql_failover.py adds clients."""
+"""PostgreSQL on three nodes: who may do what, and which node takes writes. tests/cluster/e2e/test_sql_failover.py adds clients."""
 import base64
 import uuid
 from types import SimpleNamespace

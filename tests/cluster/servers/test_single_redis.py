@@ -1,4 +1,4 @@
-"""A Redis or Valkey that is no cluster as the cache. tests/contract runs the cache's contract on one."""
+"""A Redis or Valkey that is no cluster as the cache. tests/store/contract runs the cache's contract on one."""
 
 import contextlib
 from collections.abc import Callable, Iterator

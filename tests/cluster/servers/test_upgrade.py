@@ -31,7 +31,7 @@ OF_POSTGRES = """SELECT name, setting FROM pg_settings WHERE source IN ('configu
                  AND name !~ '^(primary_|recovery_|synchronous_standby|shared_buffers)'"""
 
 
-# tests/machines also upgrades the servers of 0.2.0.
+# tests/cluster/machines also upgrades the servers of 0.2.0.
 @pytest.fixture(
     params=[*(pytest.param(older, marks=pytest.mark.repeats) for older in ("0_2_0", "0_3_0")), "0_4_0", "0_5_0"]
 )

@@ -5,10 +5,10 @@ armazem_program(armazem-fault-clients
   USES armazem_history_files CLI11::CLI11)
 
 armazem_program(armazem-fault-proxy
-  SOURCES proxy_main.cc ../support/tcp_proxy.cc ../support/wire_proxy.cc
+  SOURCES proxy_main.cc ../../support/tcp_proxy.cc ../../support/wire_proxy.cc
   USES armazem_io)
 
 armazem_test(fault_proxy_test
   LABEL unit
-  SOURCES proxy_test.cc ../support/tcp_proxy.cc
+  SOURCES proxy_test.cc ../../support/tcp_proxy.cc
   USES armazem_io)

@@ -2,7 +2,7 @@
 """The fault campaign: a whole native cluster, clients that record what they see, and one fault after the other. Each fault
 ends by proving recovery; in the end everything that was seen is judged by armazem-check.
 
-    python3 tests/faults/campaign.py --minutes 5 --seed 7
+    python3 tests/random/faults/campaign.py --minutes 5 --seed 7
 
 Run by root it works in a network and mount namespace of its own, so that packets can be dropped and disks be filled.
 """
@@ -19,7 +19,7 @@ import time
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent), str(HERE.parents[1] / "scripts")]
+sys.path[:0] = [str(HERE.parent), str(HERE.parents[1]), str(HERE.parents[2] / "scripts")]
 
 from arguments import Parser  # noqa: E402 (the path comes first)
 from cluster import Cluster, StartFailed, dumps  # noqa: E402

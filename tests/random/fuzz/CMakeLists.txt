@@ -1,7 +1,7 @@
 # Each fuzz_*.cc is a fuzz target. The preset `fuzz` links them with libFuzzer, and ./run.sh runs them. Every other build
 # links them with replay.cc, and runs their corpora as tests.
 add_library(armazem_fuzzing STATIC lua_harness.cc)
-target_include_directories(armazem_fuzzing PUBLIC "${CMAKE_SOURCE_DIR}/tests")
+target_include_directories(armazem_fuzzing PUBLIC "${CMAKE_SOURCE_DIR}/tests" ..)
 target_link_libraries(armazem_fuzzing
   PUBLIC armazem_app armazem_hiredis armazem_rabbitmq_driver Boost::json armazem_lua OpenSSL::Crypto
   PRIVATE armazem_flags)
@@ -27,7 +27,7 @@ foreach(source IN LISTS sources)
   # Given files, libFuzzer runs each of them once. Given none, it would fuzz without end.
   file(GLOB corpus CONFIGURE_DEPENDS "corpus/${name}/*")
   if(NOT corpus)
-    message(FATAL_ERROR "${name} needs examples in tests/fuzz/corpus/${name}/")
+    message(FATAL_ERROR "${name} needs examples in tests/random/fuzz/corpus/${name}/")
   endif()
   add_test(NAME ${name}.AcceptsItsCorpus COMMAND ${name} ${corpus})
   set_tests_properties(${name}.AcceptsItsCorpus PROPERTIES LABELS corpus TIMEOUT 300)

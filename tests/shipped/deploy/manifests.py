@@ -11,7 +11,7 @@ import yaml
 
 from support import pypi
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = Path(__file__).resolve().parents[3]
 KUBERNETES = ROOT / "deploy/kubernetes"
 SCHEMA = Path(__file__).parent / "schema"
 BUILD = ROOT / "build/deploy"

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import yaml
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = Path(__file__).resolve().parents[3]
 RULES = ROOT / "deploy/prometheus/armazem.rules.yaml"
 DASHBOARD = ROOT / "deploy/grafana/armazem.json"
 METRIC = re.compile(r"\b(?:armazem|process)_[a-z0-9_]+")

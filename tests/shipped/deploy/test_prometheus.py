@@ -7,7 +7,7 @@ import yaml
 from promtool import RULES, ROOT, alerts, groups, promtool
 
 # Every scalar is text: YAML would else read 0x10 as sixteen.
-CASES = yaml.load((ROOT / "tests/deploy/alert_cases.yaml").read_text(), yaml.BaseLoader)
+CASES = yaml.load((ROOT / "tests/shipped/deploy/alert_cases.yaml").read_text(), yaml.BaseLoader)
 GUIDE = ROOT / "docs/reference/operations.md"
 
 

@@ -13,7 +13,7 @@ import tempfile
 import time
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = Path(__file__).resolve().parents[3]
 HERE = Path(__file__).resolve().parent
 # What stands in for each image, by Debian's packages.
 PACKAGES = {"NGINX_IMAGE": "nginx-light", "HAPROXY_IMAGE": "haproxy", "REDIS_IMAGE": "redis-server redis-tools",

@@ -1,5 +1,5 @@
 """The guards in the containers of PostgreSQL: failover, a standby that was away for long, and an earlier version's
-settings. tests/cluster has the guard's other cases."""
+settings. tests/cluster/servers has the guard's other cases."""
 
 import json
 

@@ -57,7 +57,7 @@ def test_the_redis_protocol_through_the_published_port(stack: Stack) -> None:
             "no:cacheprovider",
             "-c",
             "tests/pytest.ini",
-            "tests/resp",
+            "tests/api/resp",
         ],
         cwd=ROOT,
         env=os.environ | variables,

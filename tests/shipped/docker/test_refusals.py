@@ -1,5 +1,5 @@
 """What ./start.sh --docker says where it cannot do it: one sentence with what to do, nothing started, no trace back.
-tests/start has the cases that need no engine."""
+tests/shipped/start has the cases that need no engine."""
 import os
 import re
 import shutil

@@ -52,7 +52,7 @@ def judge(stack, load, what, since, until_then):
 @pytest.mark.repeats
 def test_http_conformance_through_the_published_port(stack):
     environment = {**os.environ, "ARMAZEM_URL": f"http://127.0.0.1:{stack.port}", "ARMAZEM_URL_VIA_PROXY": "1"}
-    done = subprocess.run([sys.executable, "-m", "pytest", "-q", "-rfE", "-p", "no:cacheprovider", "-c", ROOT / "tests/pytest.ini", ROOT / "tests/http"],
+    done = subprocess.run([sys.executable, "-m", "pytest", "-q", "-rfE", "-p", "no:cacheprovider", "-c", ROOT / "tests/pytest.ini", ROOT / "tests/api/http"],
                           env=environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=1800)
     print(done.stdout.strip().splitlines()[-1])
     assert done.returncode == 0, done.stdout[-30000:]

@@ -57,7 +57,7 @@ class Builds:
 
     def _make(self, release: str) -> Path:
         if release == platform.freedesktop_os_release().get("VERSION_CODENAME"):
-            # Without Docker, because tests/docker tests the image.
+            # Without Docker, because tests/shipped/docker tests the image.
             variables = with_debians_cmake() | {"DOCKER_HOST": "unix:///nonexistent", "ARMAZEM_SKIP_INSTALL": "1"}
             shutil.rmtree(ROOT / "build/release/newer", ignore_errors=True)
             subprocess.run(MAKE, shell=True, cwd=ROOT, env=variables, check=True, timeout=BUILD_SECONDS)

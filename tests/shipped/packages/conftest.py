@@ -4,7 +4,7 @@ import contextlib
 
 import pytest
 
-from shipped.builds import RELEASES, Builds, new_system
+from shipped.packages.builds import RELEASES, Builds, new_system
 
 
 @pytest.fixture(scope="session", autouse=True)

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from shipped.builds import BUILD_SECONDS, Builds, install, new_system
+from shipped.packages.builds import BUILD_SECONDS, Builds, install, new_system
 from support.artifacts import Running, prove
 from support.fresh_system import FreshSystem, terminate
 from support.server import ROOT

@@ -12,7 +12,7 @@ import pytest
 
 from applications.endpoint import Endpoint
 from applications.three_queues import ThreeQueues
-from shipped.builds import RELEASES, install
+from shipped.packages.builds import RELEASES, install
 from support.fresh_system import terminate
 from support.manual import block_of
 from support.replace_page import PASSWORD, block

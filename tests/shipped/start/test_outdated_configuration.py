@@ -1,4 +1,4 @@
-"""Any change of a template is found by comparison. tests/cluster/test_upgrade.py has whole clusters."""
+"""Any change of a template is found by comparison. tests/cluster/servers/test_upgrade.py has whole clusters."""
 
 import json
 import shutil

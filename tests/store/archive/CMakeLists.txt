@@ -1,6 +1,6 @@
 armazem_test(archive_store_test
   LABEL crash
-  SOURCES bucket_contract_test.cc store_faults_test.cc ../support/unreliable_file_system.cc
+  SOURCES bucket_contract_test.cc store_faults_test.cc ../../support/unreliable_file_system.cc
   USES armazem_archive armazem_bucket armazem_rocksdb armazem_rocksdb_driver)
 
 # The simulation gets one copy of these sources, with bugs that planted.h switches on.

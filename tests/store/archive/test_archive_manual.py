@@ -1,4 +1,4 @@
-"""The manual's commands run as printed, apart from paths and ports. tests/docker and tests/shipped undo a FLUSHALL."""
+"""The manual's commands run as printed, apart from paths and ports. tests/shipped/docker and tests/shipped/packages undo a FLUSHALL."""
 
 import contextlib
 import os

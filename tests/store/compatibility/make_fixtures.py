@@ -1,6 +1,6 @@
 """Writes the fixtures of one commit with that commit's program. README.md says when and how.
 
-python3 tests/compatibility/make_fixtures.py COMMIT PROGRAM
+python3 tests/store/compatibility/make_fixtures.py COMMIT PROGRAM
 """
 
 import argparse
@@ -21,7 +21,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "scripts"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
+sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "scripts"))
 
 from cluster import Cluster
 from cluster.archive.state import catch_up

@@ -48,7 +48,7 @@ armazem_test(rocksdb_store_test
           rocksdb_manifest_test.cc
           rocksdb_slow_and_full_test.cc
           rocksdb_tombstones_test.cc
-          ../support/unreliable_file_system.cc
+          ../../support/unreliable_file_system.cc
   USES armazem_rocksdb armazem_rocksdb_driver armazem_collections)
 
 # The cases of the Queue contract; every program that links them names the queues to try (see queue_contract.h).
@@ -83,17 +83,17 @@ armazem_test(postgres_feed_test
 # Beyond the contract: concurrency, faults through a proxy, migration, bounds.
 armazem_test(postgres_store_test
   LABEL contract
-  SOURCES postgres_fault_test.cc postgres_store_test.cc ../support/wire_proxy.cc
+  SOURCES postgres_fault_test.cc postgres_store_test.cc ../../support/wire_proxy.cc
   USES armazem_postgres armazem_libpq)
 
 armazem_test(postgres_transaction_test
   LABEL contract
-  SOURCES postgres_transaction_test.cc postgres_upkeep_test.cc ../support/wire_proxy.cc
+  SOURCES postgres_transaction_test.cc postgres_upkeep_test.cc ../../support/wire_proxy.cc
   USES armazem_postgres armazem_libpq armazem_collections)
 
 # The cases of the Cache contract. Redis is tried where ARMAZEM_TEST_REDIS names one (see redis_fixture.h).
 if(ARMAZEM_TESTS)
-  add_library(armazem_redis_cluster STATIC ../support/redis_cluster.cc)
+  add_library(armazem_redis_cluster STATIC ../../support/redis_cluster.cc)
   target_include_directories(armazem_redis_cluster PUBLIC "${CMAKE_SOURCE_DIR}/tests")
   target_link_libraries(armazem_redis_cluster PRIVATE armazem_core armazem_hiredis armazem_flags)
   armazem_precompiled(armazem_redis_cluster)
@@ -108,7 +108,7 @@ armazem_test(cache_contract_test
 # Needs a RabbitMQ, named by ARMAZEM_TEST_AMQP; without it all is skipped.
 armazem_test(rabbitmq_queue_test
   LABEL contract
-  SOURCES rabbitmq_contract_test.cc rabbitmq_fault_test.cc ../support/tcp_proxy.cc
+  SOURCES rabbitmq_contract_test.cc rabbitmq_fault_test.cc ../../support/tcp_proxy.cc
   USES queue_contract_cases armazem_rabbitmq armazem_rabbitmq_driver armazem_message_codec)
 
 # A cluster of its own for each test; skipped where there is no redis-server.

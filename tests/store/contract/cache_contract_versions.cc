@@ -12,7 +12,7 @@ namespace armazem::test {
 namespace {
 
 std::vector<Version> load_versions() {
-  std::ifstream file(test::source_path("tests/vectors/version_order.json"));
+  std::ifstream file(test::source_path("tests/api/vectors/version_order.json"));
   const std::string content{std::istreambuf_iterator<char>(file), {}};
   std::vector<Version> versions;
   const boost::json::value file_json = boost::json::parse(content);

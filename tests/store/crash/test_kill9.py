@@ -1,6 +1,6 @@
 """kill -9 at a random moment under many writers, again and again: no acknowledged write may be lost.
 
-As a script: python3 tests/crash/test_kill9.py --rounds 200 --writers 32 --seed 7 --out summary.json
+As a script: python3 tests/store/crash/test_kill9.py --rounds 200 --writers 32 --seed 7 --out summary.json
 The seed fixes keys, sizes, operations and moments of the kills; what the machine does in between it can't fix.
 """
 import argparse
@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 if __name__ == "__main__":
-    sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+    sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
 from support.checks import version_of
 from support.client import Client
@@ -211,7 +211,7 @@ def text_of(summary):
 
 
 def replay_command(summary):
-    return f"python3 tests/crash/test_kill9.py --rounds {summary['rounds']} --writers {summary['writers']} --seed {summary['seed']}"
+    return f"python3 tests/store/crash/test_kill9.py --rounds {summary['rounds']} --writers {summary['writers']} --seed {summary['seed']}"
 
 
 def test_kill9_loses_nothing(start_server, seeded):

@@ -9,7 +9,7 @@ from pathlib import Path
 from support.server import ROOT
 
 COPIED = "test.sh", "scripts/options.sh", "scripts/packages.sh", "scripts/release.sh", "tests/support/stages.sh"
-COPIED += "tests/ci/steps.sh", "tests/ci/plans.sh", "scripts/source_copy.sh", ".gitignore"
+COPIED += "tests/support/ci/steps.sh", "tests/support/ci/plans.sh", "scripts/source_copy.sh", ".gitignore"
 COMMIT = "git add -A && git -c user.name=a -c user.email=a@example.org commit -qm change --allow-empty"
 
 
@@ -41,7 +41,7 @@ class Checkout:
     def plan(self, whole: str = "", idle: str = "", **steps: str) -> None:
         """Both plans get these steps. Those that `whole` and `idle` do not name take half of the machine."""
         half = [name for name in steps if name not in f"{whole} {idle}".split()]
-        with (self.folder / "tests/ci/plans.sh").open("a") as plans:
+        with (self.folder / "tests/support/ci/plans.sh").open("a") as plans:
             plans.write(f"whole_steps=({whole}) idle_steps=({idle}) half_steps=({' '.join(half)})\n")
             plans.writelines(f"steps_of_{plan}=({' '.join(steps)})\n" for plan in ("ci", "all"))
             plans.writelines(f"step_{name}() {{ echo {name} >>build/begun; {steps[name]}; }}\n" for name in steps)

@@ -47,18 +47,18 @@ step_contracts() { build_release; contract_tests; stop_cluster; }
 step_slow_cases() {
   build_release
   tests_without_servers unit
-  ARMAZEM_CRASH_ROUNDS=5 pytests "cases that wait or repeat" release "${quick_folders[@]}" tests/compatibility \
+  ARMAZEM_CRASH_ROUNDS=5 pytests "cases that wait or repeat" release "${quick_folders[@]}" tests/store/compatibility \
     "${side_by_side[@]}" -m "slow and not installs"
 }
 step_web_and_clients() {
   build_release
-  pytests "web pages and client libraries" release tests/{web,clients} "${side_by_side[@]}" -m "not installs"
+  pytests "web pages and client libraries" release tests/{api/web,api/clients} "${side_by_side[@]}" -m "not installs"
 }
 step_overlapping_faults() { stage_one_server --seeds 1 2; stage_one_server --memory 1024 --seeds 3; }
 
 # Only 'ci' has these. Each is a part of one of the steps of 'all'.
 
-artifacts=tests/shipped/test_artifacts.py
+artifacts=tests/shipped/packages/test_artifacts.py
 
 step_killed_primary() {
   packages ruby-sidekiq; build_release
@@ -66,7 +66,7 @@ step_killed_primary() {
 }
 step_image_and_compose() {
   build_release
-  docker_tests "the image, and the cluster of Compose" tests/docker/test_{shipped_containers,one_line}.py -m "not slow"
+  docker_tests "the image, and the cluster of Compose" tests/shipped/docker/test_{shipped_containers,one_line}.py -m "not slow"
 }
 step_package_and_tarball() {
   build_release
@@ -82,7 +82,7 @@ step_debian_13() {
 
 step_fresh_systems() {
   build_release
-  fresh_system_tests "fresh systems" tests/shipped
+  fresh_system_tests "fresh systems" tests/shipped/packages
 }
 step_earlier_releases() { stage_released; }
 step_backlogs() { backlog_tests "large calls and the long weekend"; }
@@ -91,7 +91,7 @@ step_other_setups() {
   with_the_pipeline_forced
   run "micromamba, which installs Redis 7.2" optional_step sh -c 'micromamba --version || exit 77' && beside_redis_7_2
   wait_for_cluster
-  through_nginx "client libraries on the cluster" tests/clients -m "not installs"
+  through_nginx "client libraries on the cluster" tests/api/clients -m "not installs"
 }
 # These tests have deadlines, so they must not run with the idle priority of the simulation.
 step_histories() { build_release; ctests release -R 'Property|Linearizability|PowerLoss'; }

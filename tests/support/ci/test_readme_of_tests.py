@@ -7,5 +7,5 @@ from support.server import ROOT
 
 def test_the_table_has_every_folder() -> None:
     table = (ROOT / "tests/README.md").read_text().partition("## Folders")[2].partition("\n## ")[0]
-    folders = {path.parent.name for path in ROOT.glob("tests/[a-z]*/*") if path.is_file()}
+    folders = {path.name for path in ROOT.glob("tests/[a-z]*") if path.is_dir()}
     assert set(re.findall(r"^\| \[?`(\w+)/`", table, re.MULTILINE)) == folders

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from ci.checkout import COMMIT, Checkout
+from support.ci.checkout import COMMIT, Checkout
 from support.server import ROOT, binary
 from support.wait import SCALE
 
@@ -62,7 +62,7 @@ def test_no_test_of_a_folder_passes_without_its_tools(folder: str, tmp_path: Pat
 
 def test_every_step_of_the_plans_exists(checkout: Checkout) -> None:
     steps = {word for line in checkout.run("./test.sh step").lines for word in line.split()[1:]}
-    functions = (ROOT / "test.sh").read_text() + (ROOT / "tests/ci/plans.sh").read_text()
+    functions = (ROOT / "test.sh").read_text() + (ROOT / "tests/support/ci/plans.sh").read_text()
     assert len(steps) > 20
     assert [step for step in steps if not any(f"\n{kind}_{step}()" in functions for kind in ("step", "stage"))] == []
 
@@ -282,7 +282,7 @@ def test_a_killed_run_begins_no_further_step_and_keeps_its_folder_meanwhile(chec
 
 
 def test_a_step_that_hangs_fails_all(checkout: Checkout) -> None:
-    checkout.shell("echo step_seconds_max=1 >>tests/ci/plans.sh")
+    checkout.shell("echo step_seconds_max=1 >>tests/support/ci/plans.sh")
     checkout.plan(hangs="tail -f /dev/null")
     outcome = checkout.run("./test.sh all")
     assert (outcome.code, outcome.lines[-2]) == (1, "failed in: hangs")

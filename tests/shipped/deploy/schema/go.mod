@@ -1,4 +1,4 @@
-module armazem/tests/deploy/schema
+module armazem/tests/shipped/deploy/schema
 
 go 1.27.0
 
