@@ -101,7 +101,7 @@ its changes once and in version order; otherwise the run fails.
 {lines}
 
 Where the last event is late, the client was too slow: one Python process parses all events.
-The same test with crashes on a cluster: `tests/cluster/e2e/test_watch.py` with `ARMAZEM_WATCHERS=1000 ARMAZEM_WATCH_RATE=1000`.
+The same test with crashes on a cluster: `tests/cluster/e2e/test_watch_on_a_cluster.py` with `ARMAZEM_WATCHERS=1000 ARMAZEM_WATCH_RATE=1000`.
 """), asked.out)
 
 
