@@ -22,6 +22,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "cluster"))
 sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "scripts"))
 
 from cluster import Cluster
