@@ -28,7 +28,7 @@ Result<bool> read_run(Bucket& bucket, const ObjectRun& run, const std::function<
 }
 
 std::string missing_text(std::uint64_t first, std::uint64_t last) {
-  if (first == last) return bad_object(first, "is missing").value().message;
+  if (first == last) return bad_object(first, "is missing").error().message;
   return "objects " + object_name(first) + " to " + object_name(last) + " are missing";
 }
 
