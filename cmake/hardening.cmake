@@ -23,14 +23,6 @@ endif()
 if(ARMAZEM_SANITIZE)
   target_compile_options(armazem_flags INTERFACE -fsanitize=${ARMAZEM_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
   target_link_options(armazem_flags INTERFACE -fsanitize=${ARMAZEM_SANITIZE})
-  if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-    # GCC's macros, which our sources and third-party headers check. Clang defines them from version 21 on.
-    if(ARMAZEM_SANITIZE MATCHES "address")
-      target_compile_definitions(armazem_flags INTERFACE __SANITIZE_ADDRESS__=1)
-    elseif(ARMAZEM_SANITIZE MATCHES "thread")
-      target_compile_definitions(armazem_flags INTERFACE __SANITIZE_THREAD__=1)
-    endif()
-  endif()
 else()
   target_compile_options(armazem_flags INTERFACE
     -fstack-protector-strong -fstack-clash-protection -ftrivial-auto-var-init=zero

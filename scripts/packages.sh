@@ -12,9 +12,9 @@ quick_test_packages="libgtest-dev libgmock-dev python3 python3-pytest python3-py
   python3-pika rabbitmq-server redis-server postgresql haproxy nginx-light"
 test_packages="$quick_test_packages chromium-headless-shell groff-base zsh fish pgbouncer apache2-utils python3-requests
   libspring-web-java libjackson2-databind-java python3-venv zstd"
-sanitizer_packages="clang-19 libclang-rt-19-dev llvm-19"  # llvm-19 puts the names of functions into reports.
+fuzz_packages="clang-22 libclang-rt-22-dev llvm-22"  # llvm-22 puts the names of functions into reports.
 # For tests/lint/lint.py. Its other tools are too old in Debian 12, and come from PyPI and npm.
-lint_packages="clang-19 clang-format-19 clang-tools-19 libgtest-dev libgmock-dev shellcheck git python3 python3-venv"
+lint_packages="clang-22 clang-format-22 clang-tidy-22 clang-tools-22 libgtest-dev libgmock-dev shellcheck git python3 python3-venv"
 # For the Debian package and the portable archive, and for their tests.
 package_packages="dpkg-dev file patchelf python3"
 package_test_packages="debootstrap lintian ruby-sidekiq iproute2 keepalived"
@@ -61,7 +61,8 @@ need_packages() {
     case $purpose in
       build) wanted+=" $build_packages $fast_build_packages"; command -v npm >/dev/null || wanted+=" npm" ;;
       quick-test) wanted+=" $quick_test_packages" ;;
-      sanitizers) wanted+=" $sanitizer_packages" ;;
+      sanitizers) ;;  # GCC has them.
+      fuzz) wanted+=" $fuzz_packages" ;;
       test) wanted+=" $test_packages"; command -v npm >/dev/null || wanted+=" npm" ;;
       lint) wanted+=" $lint_packages"; command -v npm >/dev/null || wanted+=" npm" ;;
       cluster) wanted+=" $cluster_packages" ;;

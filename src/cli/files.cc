@@ -26,7 +26,7 @@ constexpr mode_t private_mode = 0600;
 constexpr mode_t mode_bits = 0777;
 
 std::unexpected<Error> cannot(std::string_view what, const std::string& name,
-                             std::string_view why = std::strerror(errno)) {
+                              std::string_view why = std::strerror(errno)) {
   return fail(ErrorCode::invalid_argument, "cannot " + std::string(what) + " " + name + ": " + std::string(why));
 }
 

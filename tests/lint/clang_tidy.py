@@ -18,15 +18,21 @@ import compile_commands
 from compile_commands import Command
 from file_kinds import is_test
 from lint_run import ROOT, CannotCheck, run
-from lint_tools import from_pypi
+from lint_tools import from_debian
 from selection import Selection
-from support import pypi
 from support.cache import CACHE
 
+TOOL = "clang-tidy-22"
 CONFIGURATION = ROOT / ".clang-tidy"
 DIAGNOSTIC = re.compile(r"^(?:(.+?):(\d+:\d+): )?((?:warning|error): .*\[.+\])$", re.MULTILINE)
 # A source takes up to 15 s, and a header can have hundreds of users. Unchanged users fill a run only up to this size.
 SOURCES_WITH_USERS_MAX = 6
+
+
+@functools.cache
+def tool_version() -> str:
+    """The later lines of its output name this machine's processor."""
+    return run([from_debian(TOOL), "--version"], ROOT).stdout.strip().partition("\n")[0]
 
 
 @functools.cache
@@ -44,7 +50,7 @@ class Source:
     @functools.cached_property
     def mark(self) -> Path:
         """This file exists if the same check was clean before."""
-        parts = [pypi.version("clang-tidy"), digest_of(CONFIGURATION), self.command.command]
+        parts = [tool_version(), digest_of(CONFIGURATION), self.command.command]
         parts += (f"{path} {path in self.judged} {digest_of(path)}" for path in self.reads)
         portable = sorted(part.replace(str(self.repository), "") for part in parts)
         return CACHE / "clang-tidy" / hashlib.sha256("\n".join(portable).encode()).hexdigest()
@@ -52,7 +58,7 @@ class Source:
     def check(self) -> list[str]:
         with compile_commands.database([self.command]) as path:
             options = [f"-p={path.parent}", "--quiet", f"--config-file={CONFIGURATION}", "--header-filter=.*"]
-            done = run([from_pypi("clang-tidy"), *options, self.command.file], self.repository, statuses=(0, 1))
+            done = run([from_debian(TOOL), *options, self.command.file], self.repository, statuses=(0, 1))
         findings = []
         for name, position, message in DIAGNOSTIC.findall(done.stdout):
             path = Path(self.command.directory, name or self.command.file).resolve()

@@ -60,7 +60,7 @@ def path_in_rule(word: str) -> Path:
 def files_read(commands: Iterable[Command]) -> dict[Path, frozenset[Path]]:
     """Maps each source to itself and all that it includes. A source that cannot be preprocessed is left out."""
     with database(commands) as path:
-        scan = run([from_debian("clang-scan-deps-19"), f"--compilation-database={path}"], path.parent, statuses=(0, 1))
+        scan = run([from_debian("clang-scan-deps-22"), f"--compilation-database={path}"], path.parent, statuses=(0, 1))
     found = {}
     for rule in scan.stdout.replace("\\\n", " ").splitlines():
         _, source, *headers = map(path_in_rule, re.split(r"(?<!\\) +", rule.strip()))

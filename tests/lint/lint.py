@@ -28,7 +28,7 @@ CONFIGURATIONS = {
     Language.SHELL: {".shellcheckrc"},
     Language.JAVASCRIPT: {"eslint.config.mjs", "jsconfig.json", "tests/lint/package-lock.json"},
 }
-TIDY_CONFIGURATION = {".clang-tidy", "tests/support/locks/clang-tidy.txt"}
+TIDY_CONFIGURATION = {".clang-tidy"}
 
 
 def parse_arguments() -> argparse.Namespace:

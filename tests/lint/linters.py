@@ -10,7 +10,7 @@ from lint_tools import from_debian, from_npm, from_pypi
 
 
 def clang_format(repository: Path, files: list[Path], fix: bool) -> list[str]:
-    command: list[str | Path] = [from_debian("clang-format-19"), f"--style=file:{ROOT / '.clang-format'}"]
+    command: list[str | Path] = [from_debian("clang-format-22"), f"--style=file:{ROOT / '.clang-format'}"]
     lines = findings_of([*command, *(["-i"] if fix else ["--dry-run", "--Werror"]), "--", *files], repository)
     # It reports every misplaced space. The first one of each file is enough.
     first: dict[str, str] = {}

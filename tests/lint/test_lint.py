@@ -57,7 +57,7 @@ class Repository:
 
     def configure(self, *sources, build="build/lint"):
         entries = [
-            {"directory": str(self.path / build), "file": file, "command": f'clang++-19 -std=c++23 -o x.o -c "{file}"'}
+            {"directory": str(self.path / build), "file": file, "command": f'clang++-22 -std=c++23 -o x.o -c "{file}"'}
             for file in (str(self.path / source) for source in sources)
         ]
         self.write({f"{build}/compile_commands.json": json.dumps(entries)})

@@ -19,7 +19,7 @@ class NotInstalled(Exception):
 
 
 def version(package):
-    """As locked: 'clang-tidy==23.1.7'."""
+    """As locked: 'mypy==2.5.0'."""
     return re.search(rf"^{package}==\S+", (LOCKS / f"{package}.txt").read_text(), re.MULTILINE)[0]
 
 

@@ -239,7 +239,7 @@ class S3Bucket final : public Bucket {
   }
 
   [[nodiscard]] std::unexpected<Error> failure(const std::string& doing, const std::string& path,
-                                              const Result<S3Client::Answer>& answer) const {
+                                               const Result<S3Client::Answer>& answer) const {
     const bool is_cold = answer && xml_text(answer->body, "Code") == "InvalidObjectState";
     return fail(is_cold ? ErrorCode::data_damaged : ErrorCode::unavailable,
                 "cannot " + doing + " " + options_.bucket_url + path + ": " +
