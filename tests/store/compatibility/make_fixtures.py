@@ -28,18 +28,21 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "scripts"))
 from cluster import Cluster
 from cluster.archive.state import catch_up
 from cluster.ports import pick_base
-from compatibility import collection_sample, redis_sample, sample, volume_sample
+from compatibility import cluster_sample, collection_sample, flush_sample, redis_sample, sample, volume_sample
 from compatibility.recorded import FIXTURES, WRITTEN_AT, expected_file
 from compatibility.servers import Schema, Unavailable, VirtualHost, armazem, worker
 from released.history import extract
+from support.archives import ask, until_archived
 from support.client import Client
 from support.commands import url_of
 from support.doctor import doctor
 from support.large_collections import page_counts
+from support.own_network import own_network
 from support.redis_volume import Volume, send
 from support.resp import RespConnection
 from support.scratch import scratch_directory
-from support.server import Server, binary, child_environment
+from support.server import ROOT, Server, binary, child_environment, run_to_exit
+from support.slow_disk import slow_syncs
 from support.wait import until
 
 HOST_NAME = "fixture"
@@ -71,7 +74,7 @@ def as_json(content):
 
 
 def assert_anonymous(name, content):
-    for private in (tempfile.gettempdir() + "/", str(FIXTURES.parents[2]), "127.0.0.1:"):
+    for private in (tempfile.gettempdir() + "/", str(ROOT), "127.0.0.1:"):
         assert private.encode() not in content, f"{name} contains {private}"
 
 
@@ -85,6 +88,17 @@ def archive_of(directory):
                 member.size, member.mtime, member.mode = path.stat().st_size, WRITTEN_AT, 0o600
                 archive.addfile(member, io.BytesIO(path.read_bytes()))
     return packed.getvalue()
+
+
+def archive_with_owners(directory):
+    """It keeps owners, modes and empty folders. The equal files of several nodes are neighbours, so they compress."""
+    packed = io.BytesIO()
+    paths = [path.relative_to(directory) for path in directory.rglob("*") if not path.is_socket()]
+    with tarfile.open(fileobj=packed, mode="w") as archive:
+        for path in sorted(paths, key=lambda path: (path.parts[1:], path.parts[0])):
+            if path.parent.name not in ("logs", "log"):
+                archive.add(directory / path, str(path), recursive=False)
+    return lzma.compress(packed.getvalue(), preset=9)
 
 
 @contextlib.contextmanager
@@ -110,6 +124,7 @@ class Maker:
 
     def __init__(self, folder, scratch):
         self.has_transactions = folder.name not in BEFORE_TRANSACTIONS
+        self.is_since_0_6_0 = list(KINDS).index(folder.name) >= list(KINDS).index("1ab7a35b")
         self.folder = folder
         self.scratch = scratch
         self.prefix = disguise()
@@ -258,12 +273,17 @@ class Maker:
                 collection_sample.write_deep(server.start())
             with sql_tier(folder, "--archive", objects) as (cluster, store):
                 assert catch_up(cluster.patroni_primary(), 55), "the full copy has the first collections"
+                if self.is_since_0_6_0:
+                    paths = os.pathsep.join(map(str, [folder / "scripts", ROOT / "tests", ROOT / "tests/random"]))
+                    script = Path(__file__).with_name("step_the_clock.py")
+                    variables = child_environment({"PYTHONPATH": paths, "ARMAZEM_BIN": binary()})
+                    subprocess.run([sys.executable, "-B", script, folder / "data", objects], env=variables, check=True)
                 with contextlib.closing(Server(*store)) as server:
                     collection_sample.write(server.start())
                     expected = collection_sample.observe(server)
                 assert catch_up(cluster.patroni_primary(), 55), "the log has the others"
             path = self.folder / "cluster-archive.tar.xz"
-            path.write_bytes(lzma.compress(archive_of(objects)))  # Unlike gzip, it finds the equal files of databases.
+            path.write_bytes(lzma.compress(archive_of(objects), preset=9))  # Unlike gzip, it finds the equal files.
             expected_file(path).write_bytes(as_json(expected))
 
     def volumes(self) -> None:
@@ -279,12 +299,109 @@ class Maker:
                 expected = volume_sample.observe(volume)
             self._save(f"volume/{name}.tar.gz", archive_of(volume.path), expected)
 
+    def replaced_stores(self) -> None:
+        """The volume has gone back to Redis three times. Two of its stores had writes."""
+        (self.folder / "replaced").mkdir()
+        (scratch := self.scratch / "replaced").mkdir()
+        volume = Volume(scratch)
+        volume.prefix = self.prefix
+        for number, ours in enumerate(["APPEND visits +a; SAVE", "APPEND visits +b; SAVE", "PING", "APPEND visits +c"]):
+            volume.fill(f"APPEND visits {number}")
+            with volume.ours() as redis:
+                send(redis, ours)
+        stores = {"armazem.previous": "0+a", "armazem.previous.2": "0+a1+b", "armazem.unwritten": "0+a1+b2"}
+        assert all((volume.path / name / "CURRENT").exists() for name in stores)
+        self._save("replaced/volume.tar.gz", archive_of(volume.path), stores | {"armazem": "0+a1+b23+c"})
+
+    def unfinished_flush(self) -> None:
+        (self.folder / "flush").mkdir()
+        with self._server("--redis-port", "0", "--redis-allow-flush") as server:
+            ask(server, "MSET", *(word for name in flush_sample.FLUSHED for word in (name, "")))
+            flush_sample.poll(server)
+            with slow_syncs(server, 500), RespConnection(server.redis_address) as redis:
+                assert redis.pipeline([["FLUSHDB"], ["SET", flush_sample.FLUSHED[-1], "again"]]) == ["OK", "OK"]
+                assert flush_sample.flushed_ranges(server) > 0
+                server.kill()
+            packed = archive_of(server.data)
+            self._save("flush/data-killed.tar.gz", packed, flush_sample.observe(server.restart()))
+
+    def poll_and_settings_in_sql(self) -> None:
+        with Schema() as schema:
+            with self._sql_store(schema) as store, self._server(*store, "--redis-port", "0") as server:
+                flush_sample.poll(server)
+                settings = {"notify-keyspace-events": "xE", "timeout": "777"}
+                ask(server, "CONFIG", "SET", *(word for pair in settings.items() for word in pair))
+                server.stop()
+                expected = {"poll": flush_sample.observe(server.restart()), "settings": settings}
+                server.stop()
+            dump = schema.dump()
+            assert b"redis-settings".hex() in dump and b"\xffpoll ".hex() in dump
+            self._save("flush/dump.sql", dump.encode(), expected)
+
+    def refused_directory(self) -> None:
+        """A second server has asked for the archive of a running owner, whose objects include the notes of both."""
+        (self.folder / "refused").mkdir()
+        (objects := self.scratch / "owned").mkdir()
+        options, data = ["--archive", objects, "--restore-if-empty"], self.scratch / "refused"
+        with self._server("--redis-port", "0", *options) as owner:
+            ask(owner, "SET", "key", "production")
+            until_archived(owner)
+            code, printed = run_to_exit("serve", "--port", 0, "--data", data, *options, prefix=self.prefix, seconds=120)
+            assert code == 2 and (data / "REFUSED").exists(), printed
+            owner.stop()
+        self._save("refused/data.tar.gz", archive_of(data))
+        self._save("refused/objects.tar.gz", archive_of(objects))
+
+    def cluster_folder(self) -> None:
+        """The commit's own scripts make it, with the real clock. The reads leave the values in the cache."""
+        with scratch_directory() as folder, own_network():
+            extract(self.folder.name, folder, "scripts", "deploy")
+            (settings := folder / "settings.toml").write_text(cluster_sample.SETTINGS_OF_0_6_0)
+            data = folder / "data"
+            try:
+                options = ["--data", data, "--config", settings, *cluster_sample.OPTIONS]
+                cluster_sample.run_script(folder, "cluster", "start", *options)
+                store = Cluster.load(data).store_url()
+                with contextlib.closing(Server("--store", store, "--redis-port", "0")) as server:
+                    server.args += collection_sample.SMALL_PAGES
+                    collection_sample.write_deep(server.start())
+                    server.stop()
+                    server.args = ["--store", store, "--redis-port", "0"]
+                    collection_sample.write(server.restart())
+                with contextlib.closing(Client(cluster_sample.FRONT.address)) as client:
+                    assert client.put("greeting", b"hello", {"Prefer": "wait=30"}).status == 201
+                    entry = sample.read_entry(client, "greeting")
+                expected = {"collections": collection_sample.observe(cluster_sample.FRONT), "greeting": entry}
+            finally:
+                cluster_sample.run_script(folder, "cluster", "stop", "--data", data)
+            path = self.folder / "cluster-folder.tar.xz"
+            path.write_bytes(archive_with_owners(data))
+            expected_file(path).write_bytes(as_json(expected))
+
+    def bundles(self) -> None:
+        (self.folder / "machines").mkdir()
+        (folder := self.scratch / "machines").mkdir()
+        extract(self.folder.name, folder, "scripts", "deploy")
+        (folder / "cluster.toml").write_text(cluster_sample.MACHINES + cluster_sample.SETTINGS_OF_0_6_0)
+        cluster_sample.run_script(folder, "cluster.machines", "bundle", "cluster.toml", cwd=folder)
+        (self.folder / "machines/bundles.tar.xz").write_bytes(lzma.compress(archive_of(folder / "bundles")))
+
+    def deployment(self) -> None:
+        """It is what `./start.sh --docker` remembers. Its servers store the same as those of the cluster's folder."""
+        (folder := self.scratch / "containers").mkdir()
+        extract(self.folder.name, folder, "scripts", "deploy")
+        (folder / "settings.toml").write_text(cluster_sample.SETTINGS_OF_0_6_0)
+        make = "Deployment.make('.', {'config': 'settings.toml'}, port=8001, redis_port=6379, net='172.30.7').save()"
+        variables = child_environment({"PYTHONPATH": "scripts", "ARMAZEM_BIN": binary()})
+        command = [sys.executable, "-B", "-c", f"from containers.layout import Deployment; {make}"]
+        subprocess.run(command, cwd=folder, env=variables, check=True)
+        self._save("deployment.json", (folder / "deployment.json").read_bytes().replace(bytes(folder), b"/srv/armazem"))
+
     def queued_messages(self):
         """The writes are accepted while no worker runs. The old worker then shows what they must lead to."""
-        with Schema() as schema, VirtualHost() as host:
-            tiers = ["--store", schema.url, "--queue", host.url]
+        with Schema() as schema, VirtualHost() as host, self._sql_store(schema) as store:
+            tiers = [*store, "--queue", host.url]
             self._run("migrate", *tiers)
-            schema.trust_time(WRITTEN_AT)
             with self._server(*tiers) as server, contextlib.closing(Client(server.address)) as client:
                 until(lambda: has_healthy_queue(client), 60, "the server to reach the queue")
                 later = {"Prefer": "respond-async"}
@@ -292,8 +409,7 @@ class Maker:
                 assert client.request("GET", "/store").json()["entries"] == [], "a write went past the queue"
                 messages = host.take_all()
                 host.publish(messages)
-                # The worker compares the age of a message with the database's clock, which is not disguised.
-                with worker(*tiers, "--port", 0, "--lanes", 1, "--retention", f"{36_500 * 24}h", prefix=self.prefix):
+                with worker(*tiers, "--port", 0, "--lanes", 1, prefix=self.prefix):
                     last = f"/operations/{versions[1]}?key=deleted"
                     until(lambda: "effect" in client.request("GET", last).json(), 60, "the last write")
                     expected = sample.observe(client, *versions)
@@ -308,6 +424,8 @@ class Maker:
             "for 90 days": ["--allow", "read", "--expires", f"{90 * 24}h"],
             "revoked": ["--allow", "read"],
         }
+        if self.is_since_0_6_0:
+            options["scripts"] = ["--allow", "read,script"]
         keys = {name: self._run("keys", "create", "--keys", file, *more).strip() for name, more in options.items()}
         self._run("keys", "revoke", "--keys", file, keys["revoked"].partition(".")[0])
         self._save("keys.ndjson", file.read_bytes(), keys)
@@ -395,6 +513,29 @@ KINDS = {
         Maker.volumes,
         Maker.cluster_archive,
     ],  # Version 0.5.0 releases data directory 6, archive 2, a cluster's archive and the volume of `redis-server`.
+    "1ab7a35b": [
+        Maker.data_directories,
+        Maker.backup,
+        Maker.sql_dump,
+        Maker.queued_messages,
+        Maker.export,
+        Maker.key_file,
+        Maker.configuration,
+        Maker.redis_data,
+        Maker.redis_sql_dump,
+        Maker.collections,
+        Maker.collections_sql_dump,
+        Maker.archive,
+        Maker.volumes,
+        Maker.replaced_stores,
+        Maker.unfinished_flush,
+        Maker.poll_and_settings_in_sql,
+        Maker.refused_directory,
+        Maker.bundles,
+        Maker.deployment,
+        Maker.cluster_archive,
+        Maker.cluster_folder,
+    ],  # Version 0.6.0 adds files to the data directory, the archives and the volume.
 }
 
 

@@ -2,14 +2,19 @@
 
 import gzip
 import json
+import re
 import shutil
 import subprocess
 
 import pytest
 
 from compatibility.recorded import FIXTURES, assert_entries, clock, expected_of, fixtures
+from compatibility.servers import armazem
 from support.api_keys import bearer, create
 from support.commands import finish, start, url_of
+from support.resp import RespConnection
+from support.resp_checks import REDIS_PORT, assert_error
+from support.server import ROOT
 
 WITHOUT_END_LINE = "631de3c/export.ndjson"
 WITH_END_LINE = "8fe25fe/export.ndjson"
@@ -50,7 +55,7 @@ def test_an_export_that_was_cut_off_is_noticed(way, start_server, tmp_path):
 def server_with_keys(name, start_server, tmp_path, hours=1):
     file = shutil.copy(FIXTURES / name, tmp_path / "keys")
     file.chmod(0o600)
-    return start_server("--keys", file, *clock(hours))
+    return start_server("--keys", file, *REDIS_PORT, *clock(hours))
 
 
 @pytest.mark.parametrize("name", fixtures("keys.ndjson"))
@@ -74,13 +79,22 @@ def test_keys_allow_what_they_allowed(name, start_server, make_client, tmp_path)
             "restore": batch.json()["results"][0]["status"] if batch.status == 200 else batch.status,
         }
 
-    assert {note: list(statuses(key).values()) for note, key in expected_of(name).items()} == {
+    keys = {note: key for note, key in expected_of(name).items() if note != "scripts"}
+    assert {note: list(statuses(key).values()) for note, key in keys.items()} == {
         "everything": [404, 404, 201, 404, 403],
         "two scopes": [404, 403, 201, 403, 403],
         "importer": [403, 403, 201, 403, 201],
         "for 90 days": [404, 404, 403, 403, 403],
         "revoked": [401, 401, 401, 401, 401],
     }
+
+
+@pytest.mark.parametrize("name", [name for name in fixtures("keys.ndjson") if "scripts" in expected_of(name)])
+def test_only_the_key_for_scripts_runs_them(name, start_server, tmp_path):
+    with RespConnection(server_with_keys(name, start_server, tmp_path).redis_address) as redis:
+        assert redis.pipeline([("AUTH", expected_of(name)["scripts"]), ("EVAL", "return 7", 0)]) == ["OK", 7]
+        assert redis("AUTH", expected_of(name)["everything"]) == "OK"
+        assert_error(redis("EVAL", "return 7", 0), "NOPERM")
 
 
 @pytest.mark.parametrize("name", fixtures("keys.ndjson"))
@@ -100,6 +114,11 @@ def test_a_new_key_leaves_the_old_ones(name, start_server, make_client, tmp_path
 
 
 @pytest.mark.parametrize("name", fixtures("armazem.toml"))
-def test_a_configuration_is_accepted_and_takes_effect(name, start_server, make_client):
-    client = make_client(start_server("--config", FIXTURES / name))
+def test_a_configuration_is_accepted_and_takes_effect(name, start_server, make_client, tmp_path):
+    """The operator has followed the changelog, and has removed the settings that it names and the manual lacks."""
+    changelog, manual = (ROOT / "CHANGELOG.md").read_text("utf-8"), armazem("settings", "--markdown")
+    gone = {word for word in re.findall(r"`(?:--)?([a-z-]+)", changelog) if f"`--{word}`" not in manual}
+    lines = (FIXTURES / name).read_text("utf-8").splitlines(keepends=True)
+    (file := tmp_path / "armazem.toml").write_text("".join(line for line in lines if line.split()[0] not in gone))
+    client = make_client(start_server("--config", file))
     assert [client.put("x", bytes(size)).status for size in (2048, 2049)] == [201, 413]
