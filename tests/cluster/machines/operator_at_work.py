@@ -14,7 +14,6 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from machines.network import Host, Network
-from released.history import extract
 from support.scratch import scratch_directory
 from support.server import ROOT, binary, child_environment
 from support.wait import SCALE, until
@@ -52,15 +51,12 @@ class Operator:
         self.file.write_text(block("toml", "[machines]"))
         self.hosts: list[Host] = []
 
-    def make_package(self, program: Path, scripts_of: str | None = None) -> Path:
-        """Today's files, with this program, and with the scripts and templates of a commit."""
-        tree = self.network.folder / (scripts_of or "package")
+    def make_package(self, program: Path) -> Path:
+        """Today's files, with this program."""
+        tree = self.network.folder / "package"
         if not tree.exists():
             install = ["cmake", "--install", Path(binary()).parents[1], "--prefix", tree]
             subprocess.run(install, env=child_environment(), stdout=subprocess.DEVNULL, check=True, timeout=300 * SCALE)
-        if scripts_of:
-            shutil.rmtree(tree / "share/armazem/scripts")
-            extract(scripts_of, tree / "share/armazem", "scripts", "deploy")
         shutil.copy2(program, tree / "bin/armazem")
         archive = self.network.folder / f"package-{len(list(self.network.folder.glob('package-*')))}.tar"
         subprocess.run(["tar", "-cf", archive, "-C", tree, "."], check=True, timeout=300 * SCALE)

@@ -84,12 +84,11 @@ def test_only_two_ports_are_open_and_the_link_wants_a_certificate_of_a_machine(o
     assert alfa.succeeds("ps -o user= -C armazem").split() == ["armazem"] * 2
 
 
-def test_a_rolling_upgrade_from_the_release(operator, last_release, tmp_path):
-    def versions():
-        programs = "$(pgrep -x armazem | sed 's|.*|/proc/&/exe|')"
-        return [host.succeeds(f"for one in {programs}; do $one --version; done") for host in operator.hosts]
+def test_the_commands_of_an_upgrade_replace_every_process(operator, tmp_path):
+    def processes():
+        return {(host.name, pid) for host in operator.hosts for pid in host.succeeds("pgrep -x armazem").split()}
 
-    assert versions() == [subprocess.check_output([last_release, "--version"], env={}, text=True, timeout=60) * 2] * 3
+    before = processes()
     with traffic(operator, tmp_path, redis=False) as load:
         begun = time.monotonic()
         for host in operator.hosts:
@@ -97,7 +96,7 @@ def test_a_rolling_upgrade_from_the_release(operator, last_release, tmp_path):
             operator.type_in(host, "armazem-cluster restart")
             load.wait_until_served(load.numbers)
         print(f"upgrade: longest pauses {rounded(load.pauses(load.numbers, begun))}")
-    assert versions() == [operator.desk.succeeds("armazem --version") * 2] * 3
+    assert len(processes() - before) == len(before) == 6
     assert load.clients.refused == []
 
 

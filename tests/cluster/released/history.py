@@ -12,6 +12,8 @@ from support.cache import CACHE
 from support.server import ROOT
 from support.wait import SCALE
 
+LAST_RELEASE = "1ab7a35b"
+
 
 def extract(commit: str, folder: Path, *paths: str) -> None:
     """Without `paths`, it extracts all files. It skips the test if the history is missing."""
@@ -31,9 +33,7 @@ def _build(commit: str, program: Path) -> None:
     tree.mkdir(exist_ok=True)
     extract(commit, tree)
     options = "-DARMAZEM_TESTS=OFF", "-DARMAZEM_BENCH=OFF", "-DARMAZEM_SWAGGER_UI=OFF", f"-DARMAZEM_COMMIT={commit}"
-    # The releases were built by the distribution's compiler, and a newer one may refuse them.
-    compilers = "-DCMAKE_CXX_COMPILER=/usr/bin/c++", "-DCMAKE_C_COMPILER=/usr/bin/cc"
-    for step in ["--preset", "release", *options, *compilers], ["--build", "build/release", "--target", "armazem"]:
+    for step in ["--preset", "release", *options], ["--build", "build/release", "--target", "armazem"]:
         subprocess.run(["cmake", *step], cwd=tree, check=True, timeout=7200 * SCALE)
     (tree / "build/release/bin/armazem").replace(program)
     shutil.rmtree(tree)
@@ -46,16 +46,16 @@ def _starts(program: Path) -> bool:
     return subprocess.run([program, "--version"], env={}, capture_output=True, check=False).returncode == 0
 
 
-def program_of(commit: str, variable: str) -> Path:
-    """Returns the program that the variable names. Otherwise it builds one, which all checkouts share."""
-    if given := os.environ.get(variable):
+def last_program() -> Path:
+    """Returns the program that ARMAZEM_RELEASED_BIN names. Otherwise it builds one, which all checkouts share."""
+    if given := os.environ.get("ARMAZEM_RELEASED_BIN"):
         return Path(given)
-    program = CACHE / "released" / commit / "armazem"
+    program = CACHE / "released" / LAST_RELEASE / "armazem"
     program.parent.mkdir(parents=True, exist_ok=True)
     with program.with_name("lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not _starts(program):
-            _build(commit, program)
+            _build(LAST_RELEASE, program)
     return program
 
 

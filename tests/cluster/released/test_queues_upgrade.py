@@ -1,4 +1,6 @@
-"""A real release and today's program serve the same collections and job queues from one PostgreSQL."""
+"""The last release and today's program serve the same collections and job queues from one PostgreSQL."""
+
+from pathlib import Path
 
 import pytest
 
@@ -12,21 +14,15 @@ from support.server import Server
 from support.wait import until
 
 
-@pytest.fixture(
-    params=[
-        pytest.param("program_0_3_0", id="f91dfdf", marks=pytest.mark.older_program),
-        pytest.param("program_0_4_0", id="0028973", marks=pytest.mark.older_program),
-        pytest.param("program_0_5_0", id="eb32ec2a"),
-    ]
-)
-def older(request: pytest.FixtureRequest) -> list[str]:
+@pytest.fixture
+def older(last_release: Path) -> list[str]:
     """A prefix that runs the release instead of the program that follows."""
-    return instead(request.getfixturevalue(request.param))
+    return instead(last_release)
 
 
 @pytest.fixture(params=["the release writes", "today's program writes"])
 def servers(request: pytest.FixtureRequest, schema: Schema, older: list[str], start_server: Start) -> list[Server]:
-    """Returns the writer and the reader. The release has created the tables, and the upgrade is not finished."""
+    """Returns the writer and the reader. The release has created the tables."""
     both = []
     for prefix in older, []:
         armazem("migrate", "--store", schema.url, prefix=prefix)

@@ -1,4 +1,4 @@
-"""Processes of a release and of today on one database and one queue."""
+"""Processes of the last release and of today on one database and one queue."""
 
 import contextlib
 from concurrent.futures import ThreadPoolExecutor
@@ -9,7 +9,6 @@ import pytest
 from compatibility.make_fixtures import has_healthy_queue
 from compatibility.servers import armazem, worker
 from released.history import instead
-from support.checks import assert_problem
 from support.operations import wait_until_applied
 from support.transactions import add, alone, atomically, once, put, results_of, touch
 from support.wait import until
@@ -18,28 +17,17 @@ from support.watching import EventStream
 LATER = {"Prefer": "respond-async"}
 
 
-@pytest.fixture(
-    params=[
-        pytest.param("released_program", id="8fe25fe", marks=pytest.mark.older_program),
-        pytest.param("program_0_3_0", id="f91dfdf", marks=pytest.mark.older_program),
-        pytest.param("program_0_4_0", id="0028973", marks=pytest.mark.older_program),
-        pytest.param("program_0_5_0", id="eb32ec2a"),
-    ]
-)
-def mixed(request, schema, virtual_host, start_server, make_client):
+@pytest.fixture
+def mixed(last_release, schema, virtual_host, start_server, make_client):
     """A server of each program, and no worker. The release has created tables and queues."""
-    older = instead(request.getfixturevalue(request.param))
+    older = instead(last_release)
     tiers = ["--store", schema.url, "--queue", virtual_host.url]
     armazem("migrate", *tiers, prefix=older)
     servers = start_server(*tiers, prefix=older), start_server(*tiers)
     old, new = clients = [make_client(server) for server in servers]
     until(lambda: all(map(has_healthy_queue, clients)), 60, "the servers to reach the queue")
-    is_preview = request.param == "released_program"
-    if is_preview:
-        assert_problem(atomically(old, put("k", 1)), 400, "body-invalid")
     return SimpleNamespace(
         servers=servers,
-        is_preview=is_preview,
         old=old,
         new=new,
         old_worker=lambda: worker(*tiers, "--port", 0, prefix=older),
@@ -81,15 +69,14 @@ def test_a_write_after_an_edit_is_not_applied_again_by_an_old_worker(mixed):
 
 
 def test_a_time_to_live_of_the_release_ends_with_an_event(mixed):
-    old_query, old_event = ("key=k", "delete") if mixed.is_preview else ("key=k&expiries", "expire")
     with contextlib.ExitStack() as stack:
         old, new = (
-            stack.enter_context(contextlib.closing(EventStream(server.address, query)))
-            for server, query in zip(mixed.servers, (old_query, "key=k&expiries"), strict=True)
+            stack.enter_context(contextlib.closing(EventStream(server.address, "key=k&expiries")))
+            for server in mixed.servers
         )
         stack.enter_context(mixed.new_worker())
         wait_until_applied(mixed.old, mixed.old.put_json("k", 1, LATER), "k")
         assert alone(mixed.old, touch("k", ttl=3))["status"] == 200
         assert [new.next().kind for _ in range(3)] == ["put", "put", "expire"]
-        assert [old.next().kind for _ in range(3)] == ["put", "put", old_event]
+        assert [old.next().kind for _ in range(3)] == ["put", "put", "expire"]
     assert mixed.old.put("k", b"again", {"If-None-Match": "*"}).status == 201

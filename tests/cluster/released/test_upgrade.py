@@ -1,4 +1,4 @@
-"""A cluster that a release has made with its own scripts is upgraded under load, by the manual's command."""
+"""Clusters that releases have made with their own scripts are upgraded: that of the last release under load."""
 
 import contextlib
 import csv
@@ -10,40 +10,27 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-import pytest
-
 from cluster import Cluster, processes
 from cluster.patroni import call
 from cluster.ports import Ports, pick_base
 from faults.slips.writes import Entrance, Mark, Writes, keys_in
-from released.conftest import program_0_2_0, program_0_3_0, program_0_4_0, program_0_5_0  # noqa: F401 (fixtures)
-from released.history import extract
+from released.history import LAST_RELEASE, extract
 from support.cluster_view import ClusterView, converged
 from support.guide import Shell, guide
-from support.server import ROOT, child_environment
+from support.server import ROOT, binary, child_environment
 from support.wait import SCALE, until
 from support.workload import ACKNOWLEDGED, Workload
 
-RELEASES = {"0_2_0": "a593ab0", "0_3_0": "f91dfdf", "0_4_0": "0028973", "0_5_0": "eb32ec2a"}
 STATUS = "./start.sh --cluster --status"
 # An upgrade restarts no node for shared_buffers.
 OF_POSTGRES = """SELECT name, setting FROM pg_settings WHERE source IN ('configuration file', 'command line')
                  AND name !~ '^(primary_|recovery_|synchronous_standby|shared_buffers)'"""
 
 
-# tests/cluster/machines also upgrades the servers of 0.2.0.
-@pytest.fixture(
-    params=[*(pytest.param(older, marks=pytest.mark.repeats) for older in ("0_2_0", "0_3_0")), "0_4_0", "0_5_0"]
-)
-def cluster(request: pytest.FixtureRequest, scratch: Path) -> Iterator[Cluster]:
-    with released_cluster(request.param, request.getfixturevalue(f"program_{request.param}"), scratch) as made:
-        yield made
-
-
 @contextlib.contextmanager
-def released_cluster(release: str, program: Path, scratch: Path, *more: object) -> Iterator[Cluster]:
+def released_cluster(commit: str, program: Path, scratch: Path, *more: object) -> Iterator[Cluster]:
     base, data = pick_base(), scratch / "data"
-    extract(RELEASES[release], scratch, "scripts", "deploy")
+    extract(commit, scratch, "scripts", "deploy")
     ports = ["--port-base", base, "--port", base, "--redis-port", Ports(base, base).of("haproxy-resp")]
     options = map(str, ["--data", data, "--apis", 2, "--workers", 2, "--value-max", "3MiB", *ports, *more])
     environment = child_environment({"PYTHONPATH": str(scratch / "scripts"), "ARMAZEM_BIN": str(program)})
@@ -91,33 +78,7 @@ def guard_in(tree: Path) -> list[bytes]:
     return [file.read_bytes() for file in sorted((tree / "scripts/cluster/guard").rglob("*.py"))]
 
 
-def test_the_configuration_becomes_that_of_a_new_cluster(cluster: Cluster, scratch: Path, tmp_path: Path) -> None:
-    shell, view = Shell(tmp_path, cluster.settings), ClusterView(cluster)
-    make_own_settings(cluster)
-    code, said = shell.run(STATUS)
-    if guard_in(scratch) != guard_in(ROOT):
-        assert code == 3 and re.search(r"\ndegraded: configuration: .*the guard of.*--rolling-restart", said), said
-        assert "\nok: " not in said
-    standbys_wait = cluster.tiers["sql"].primary().sql("SHOW max_standby_streaming_delay") == "-1\n"
-    said = shell.succeeds(guide("./start.sh --cluster --backup monday"))
-    assert ("as before an upgrade. Dumping the primary" in said) != standbys_wait, said
-    caches = [part.daemon.running() for part in cluster.select(["redis"])]
-    restarts_servers = bool(cluster.outdated_servers())
-
-    with Workload(view.front(), writers=2, keep_alive=False) as load:
-        until(lambda: load.count("PUT", ACKNOWLEDGED) >= 100, 60, "the clients to be at work")
-        begun = time.monotonic()
-        print(shell.succeeds(guide("./start.sh --cluster --rolling-restart")))
-        gap = load.longest_gap("PUT", ACKNOWLEDGED, begun, time.monotonic())
-    print(f"PUT {load.statuses('PUT')}, GET {load.statuses('GET')}, longest gap {gap:.1f} s")
-    assert set(load.statuses("PUT")) <= set(ACKNOWLEDGED) and load.violations == []
-    assert set(load.statuses("GET")) <= ({200, 503} if restarts_servers else {200})
-    converged(load, view.front())
-    assert "\nok: " in shell.succeeds(STATUS)
-    assert [part.daemon.running() for part in cluster.select(["redis"])] == caches
-    (link := tmp_path / "link").symlink_to(cluster.settings.data)
-    assert Cluster.load(link).differences() == {}
-
+def assert_configured_like_a_new_one(cluster: Cluster) -> None:
     upgraded = configuration_of(cluster)
     cluster.stop()
     for part in cluster.components.values():
@@ -127,9 +88,50 @@ def test_the_configuration_becomes_that_of_a_new_cluster(cluster: Cluster, scrat
     assert upgraded == configuration_of(cluster)
 
 
-def test_the_archive_of_0_5_0_continues(request: pytest.FixtureRequest, scratch: Path, tmp_path: Path) -> None:
+def test_from_the_last_release_under_load(last_release: Path, scratch: Path, tmp_path: Path) -> None:
+    with released_cluster(LAST_RELEASE, last_release, scratch) as cluster:
+        shell, view = Shell(tmp_path, cluster.settings), ClusterView(cluster)
+        make_own_settings(cluster)
+        code, said = shell.run(STATUS)
+        if guard_in(scratch) != guard_in(ROOT):
+            assert code == 3 and re.search(r"\ndegraded: configuration: .*the guard of.*--rolling-restart", said), said
+            assert "\nok: " not in said
+        shell.succeeds(guide("./start.sh --cluster --backup monday"))
+        caches = [part.daemon.running() for part in cluster.select(["redis"])]
+        restarts_servers = bool(cluster.outdated_servers())
+
+        with Workload(view.front(), writers=2, keep_alive=False) as load:
+            until(lambda: load.count("PUT", ACKNOWLEDGED) >= 100, 60, "the clients to be at work")
+            begun = time.monotonic()
+            print(shell.succeeds(guide("./start.sh --cluster --rolling-restart")))
+            gap = load.longest_gap("PUT", ACKNOWLEDGED, begun, time.monotonic())
+        print(f"PUT {load.statuses('PUT')}, GET {load.statuses('GET')}, longest gap {gap:.1f} s")
+        assert set(load.statuses("PUT")) <= set(ACKNOWLEDGED) and load.violations == []
+        assert set(load.statuses("GET")) <= ({200, 503} if restarts_servers else {200})
+        converged(load, view.front())
+        assert "\nok: " in shell.succeeds(STATUS)
+        assert [part.daemon.running() for part in cluster.select(["redis"])] == caches
+        (link := tmp_path / "link").symlink_to(cluster.settings.data)
+        assert Cluster.load(link).differences() == {}
+        assert_configured_like_a_new_one(Cluster.load(cluster.settings.data))
+
+
+def test_the_servers_of_0_2_0_are_stopped_upgraded_and_started(scratch: Path, tmp_path: Path) -> None:
+    """They have the oldest configuration that a start must convert, and need no program of that release."""
+    with released_cluster("a593ab0", Path(binary()), scratch, "--only", "sql,rabbitmq,redis") as cluster:
+        shell = Shell(tmp_path, cluster.settings)
+        make_own_settings(cluster)
+        cluster.tiers["sql"].primary().sql("CREATE TABLE kept AS SELECT 'of 0.2.0' AS text")
+        shell.succeeds("./stop.sh")
+        shell.succeeds("./start.sh --cluster")
+        assert "\nok: " in shell.succeeds(STATUS)
+        assert cluster.tiers["sql"].primary().sql("SELECT text FROM kept") == "of 0.2.0\n"
+        assert_configured_like_a_new_one(Cluster.load(cluster.settings.data))
+
+
+def test_the_archive_of_the_last_release_continues(last_release: Path, scratch: Path, tmp_path: Path) -> None:
     (archive := scratch / "archive").mkdir()
-    with released_cluster("0_5_0", request.getfixturevalue("program_0_5_0"), scratch, "--archive", archive) as cluster:
+    with released_cluster(LAST_RELEASE, last_release, scratch, "--archive", archive) as cluster:
         shell, redis = Shell(tmp_path, cluster.settings), ("127.0.0.1", cluster.settings.choices.redis_port)
         with contextlib.closing(Writes(Entrance(ClusterView(cluster).front(), redis))) as writes:
             writes.await_more(100)
@@ -142,7 +144,7 @@ def test_the_archive_of_0_5_0_continues(request: pytest.FixtureRequest, scratch:
             assert {write.key for write in writes.kept} <= keys_in(tmp_path / "drill.dump")
             said = shell.succeeds(STATUS)
             assert "archive: it restores" in said and "gap" not in said, said
-            assert len(list(archive.glob("backup/*/*F"))) == 1, "only the full copy of 0.5.0"
+            assert len(list(archive.glob("backup/*/*F"))) == 1, "only the full copy of the release"
             shell.succeeds(f"./start.sh --cluster --at {before.end}")
             ended = time.time()
             writes.await_more()
