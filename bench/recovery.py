@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Writes the section 'Recovery after faults' of bench/RESULTS.md from the report of a fault campaign.
 
-./test.sh faults --minutes 20 --report REPORT && bench/recovery.py REPORT
+./test.sh random/faults --minutes 20 --report REPORT && bench/recovery.py REPORT
 """
 
 import argparse

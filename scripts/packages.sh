@@ -7,7 +7,7 @@ build_packages="g++ cmake ninja-build pkg-config git ca-certificates gzip
   prometheus-cpp-dev libspdlog-dev libfmt-dev libcli11-dev libtomlplusplus-dev
   libpq-dev libhiredis-dev librabbitmq-dev liblua5.1-0-dev libjemalloc-dev libcurl4-openssl-dev libzstd-dev liblzf-dev"
 fast_build_packages="ccache mold"
-# For ./test.sh without a stage. Its cluster has a single PostgreSQL server, so it needs neither Patroni nor etcd.
+# For ./test.sh without arguments. Its cluster has a single PostgreSQL server, so it needs neither Patroni nor etcd.
 quick_test_packages="libgtest-dev libgmock-dev python3 python3-pytest python3-pytest-xdist curl openssl strace patch libfaketime
   python3-pika rabbitmq-server redis-server postgresql haproxy nginx-light"
 test_packages="$quick_test_packages chromium-headless-shell groff-base zsh fish pgbouncer apache2-utils python3-requests

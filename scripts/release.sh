@@ -13,7 +13,7 @@ Builds the release that CMakeLists.txt names, in build/release/VERSION: the Debi
 for other Linux systems, the container images, a list of libraries (SBOM), release notes from CHANGELOG.md, and
 checksums. Then it creates the tag vVERSION, unless this commit has it. Nothing is published.
 
-A new tag needs a run of ./test.sh all that has passed on this commit, in this folder, with no step absent.
+A new tag needs each step of ./test.sh all to have passed on this commit, in this folder.
 
   --dry-run  also work with uncommitted changes, without a date in CHANGELOG.md or without Docker, and create no tag
 EOT
@@ -48,7 +48,7 @@ docker info >/dev/null 2>&1 || { has_docker=""; problem "No container image: Doc
 repository=$PWD into=$PWD/build/release/$version
 if [ -z "$dry_run" ]; then
   rm -rf build/tagged
-  copy_the_sources build/tagged "$commit" "$commit" >/dev/null
+  copy_the_sources build/tagged "$commit"
   unset GIT_DIR GIT_WORK_TREE GIT_INDEX_FILE
   cd build/tagged
 fi

@@ -18,7 +18,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0  # The tests of earlier releases come from the history.
+          fetch-depth: 0  # The last release and its manual come from the history.
           persist-credentials: false
       - uses: mamba-org/setup-micromamba@v2
       - uses: actions/cache@v4

@@ -115,7 +115,7 @@ def due_for(files: list[Path], sources: dict[Path, Source], selection: Selection
     room = max(0, SOURCES_WITH_USERS_MAX - len(due))
     if len(users) <= room:
         return due + users
-    print(f"clang-tidy: {len(users)} unchanged users of changed headers are left to ./test.sh linters", flush=True)
+    print(f"clang-tidy: {len(users)} unchanged users of changed headers are left to ./test.sh lint", flush=True)
     return due
 
 

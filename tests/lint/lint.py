@@ -81,7 +81,7 @@ def checks(selection: Selection, arguments: argparse.Namespace) -> list[tuple[st
     if selection.is_everything:
         cpp = [file for file in cpp if file in selection.new or is_of_the_program(file)]
     elif not cpp and not TIDY_CONFIGURATION.isdisjoint(map(str, selection.wanted)):
-        print("The configuration of clang-tidy is tried on one source. ./test.sh linters checks the others.")
+        print("The configuration of clang-tidy is tried on one source. ./test.sh lint checks the others.")
         cpp = [file for file in sorted(selection.new) if file.suffix == ".cc"][:1]
     tidy = partial(clang_tidy, selection=selection, builds=arguments.build, fail_fast=arguments.fail_fast)
     return [

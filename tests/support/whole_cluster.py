@@ -1,4 +1,4 @@
-"""A whole cluster on free ports, for several test stages: starts it and prints how to reach it.
+"""A whole cluster on free ports, for the steps of test.sh: starts it and prints how to reach it.
 
     eval "$(python3 tests/support/whole_cluster.py start DIR)"
     python3 tests/support/whole_cluster.py stop DIR

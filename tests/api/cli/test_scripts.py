@@ -1,6 +1,5 @@
 """start.sh, stop.sh and test.sh reject what they do not know at once, and name the closest valid word."""
 import os
-import re
 import shutil
 import subprocess
 
@@ -25,9 +24,9 @@ def run_script(command):
     ("start.sh --docker --stoer postgres", "--store"),
     ("stop.sh --wiep", "--wipe"),
     ("stop.sh --docker --wiep", "--wipe"),
-    ("test.sh uint", "unit"),
-    ("test.sh simulation --sedes 3", "--seeds"),
-    ("test.sh faults --minuets 3", "--minutes"),
+    ("test.sh stoer", "store"),
+    ("test.sh random/simulation --sedes 3", "--seeds"),
+    ("test.sh random/faults --minuets 3", "--minutes"),
 ])
 def test_a_typo(command, meant):
     code, text = run_script(command.split())
@@ -38,8 +37,8 @@ def test_a_typo(command, meant):
     ("start.sh nothing", "'nothing' is unknown"),
     ("start.sh --port", "--port needs a value"),
     ("start.sh --port 99999", "port '99999' is out of range"),
-    ("test.sh unit --fast", "'--fast' is unknown"),
-    ("test.sh fuzz --minutes soon", "--minutes needs a whole number"),
+    ("test.sh api --fast", "'--fast' is unknown"),
+    ("test.sh random/fuzz --minutes soon", "--minutes needs a whole number"),
 ])
 def test_other_mistakes(command, why):
     code, text = run_script(command.split())
@@ -51,10 +50,3 @@ def test_other_mistakes(command, why):
 def test_a_store_that_is_not_installed(tmp_path):
     code, text = run_script(["start.sh", "--cluster", "--sql", "cockroach", "--data", str(tmp_path)])
     assert code == 1 and "'cockroach' is not on PATH" in text and "--sql patroni" in text, text
-
-
-def test_every_stage_is_in_the_help():
-    code, text = run_script(["test.sh", "--help"])
-    stages = re.findall(r"^stage_(\w+)\(\)", (ROOT / "test.sh").read_text(), re.MULTILINE)
-    assert code == 0 and len(stages) > 15
-    assert [stage for stage in stages if stage != "quick" and not re.search(rf"^  {stage}\b", text, re.MULTILINE)] == []

@@ -11,7 +11,7 @@ from support.server import ROOT
 from support.wait import SCALE
 
 HERE = Path(__file__).resolve().parent
-pytestmark = pytest.mark.installs
+pytestmark = pytest.mark.slow
 NOT_FOUND = "urn:armazem:problem:not-found"
 
 

@@ -65,7 +65,7 @@ def test_fetch(url: str, key: str) -> None:
     assert_stores_and_lists(url, key, "node", PROGRAMS / "with_fetch.mjs")
 
 
-@pytest.mark.installs  # the first run compiles Go's library
+@pytest.mark.slow  # the first run compiles Go's library
 def test_net_http(url: str, key: str) -> None:
     assert_stores_and_lists(url, key, "go", "run", PROGRAMS / "with_net_http.go")
 

@@ -336,7 +336,7 @@ def test_examples_print_what_their_comments_say(start_server, document):
         assert printed.getvalue().splitlines() == re.findall(r"print\(.*\)  # (.+)", example)
 
 
-@pytest.mark.installs
+@pytest.mark.slow
 def test_the_wheel_works_in_a_new_environment(start_server, tmp_path):
     source = shutil.copytree(ROOT / "clients/python", tmp_path / "source")  # setuptools writes into it
     subprocess.run([sys.executable, "-m", "venv", tmp_path / "venv"], check=True)

@@ -63,7 +63,7 @@ def test_the_package_has_the_licence(project):
     assert (project / "node_modules/armazem/LICENSE").read_bytes() == (ROOT / "LICENSE").read_bytes()
 
 
-@pytest.mark.installs
+@pytest.mark.slow
 def test_it_installs_from_a_git_url(tmp_path):
     clone, application = tmp_path / "clone", tmp_path / "application"
     shutil.copytree(LIBRARY, clone / "clients/typescript", ignore=shutil.ignore_patterns("node_modules", "dist"))

@@ -20,7 +20,7 @@ def tool():
         pytest.skip(f"not run: {why}")
 
 
-@pytest.mark.installs
+@pytest.mark.slow
 def test_every_answer_is_as_documented(start_server, tool, tmp_path):
     server = start_server()
     host, port = server.address

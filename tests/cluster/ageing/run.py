@@ -1,6 +1,6 @@
 """Runs a whole cluster under a steady load, with short retention times. Fails if a process does not level off.
 
-    ./test.sh ageing --minutes 15
+    ./test.sh cluster/ageing --minutes 15
 
 The cluster warms up in the first third of the time. With less than ten minutes, that is too short for the verdict.
 """

@@ -1,4 +1,4 @@
-"""The cluster of `./test.sh current` runs the current servers. On Debian's servers these tests fail."""
+"""The cluster of `./test.sh cluster/current` runs the current servers. On Debian's servers these tests fail."""
 
 import os
 import re
@@ -14,7 +14,7 @@ from support.current_servers import VERSIONS
 @pytest.fixture(scope="module")
 def cluster():
     directory = os.environ.get("ARMAZEM_CLUSTER")
-    assert directory, "ARMAZEM_CLUSTER is not set. Run these tests with ./test.sh current."
+    assert directory, "ARMAZEM_CLUSTER is not set. Run these tests with ./test.sh cluster/current."
     return Cluster.load(directory)
 
 

@@ -1,6 +1,6 @@
 """A whole cluster with real servers, shared by all tests of this folder; each test heals what it broke.
 
-ARMAZEM_CLUSTER names the directory of one that runs already (./test.sh starts one for several stages).
+ARMAZEM_CLUSTER names the directory of one that runs already.
 """
 import os
 

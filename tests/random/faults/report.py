@@ -80,5 +80,5 @@ class Report:
         print("\n" + text, flush=True)
         if self.arguments.report:
             machine = f"{time.strftime('%Y-%m-%d')}, Linux {platform.release()}, Python {platform.python_version()}"
-            command = f"./test.sh faults --minutes {self.arguments.minutes:g} --seed {self.arguments.seed}"
+            command = f"./test.sh random/faults --minutes {self.arguments.minutes:g} --seed {self.arguments.seed}"
             self.arguments.report.write_text(f"{text}\n{machine}; `{command}`\n")

@@ -35,7 +35,7 @@ armazem_program(simulation
     world.cc
   USES armazem_worker armazem_service armazem_collections armazem_message_codec armazem_checker armazem_io CLI11::CLI11)
 
-# It would otherwise be noticed only when the stage `simulation` has its turn.
+# It would otherwise be noticed only when the step `random/simulation` has its turn.
 add_test(NAME simulation.PlantedBugsFitTheSources
   COMMAND patch -p1 --fuzz=1 --dry-run -d "${CMAKE_SOURCE_DIR}/src" -i "${CMAKE_CURRENT_SOURCE_DIR}/planted.patch")
 set_tests_properties(simulation.PlantedBugsFitTheSources PROPERTIES LABELS unit)

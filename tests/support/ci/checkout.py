@@ -8,8 +8,8 @@ from pathlib import Path
 
 from support.server import ROOT
 
-COPIED = "test.sh", "scripts/options.sh", "scripts/packages.sh", "scripts/release.sh", "tests/support/stages.sh"
-COPIED += "tests/support/ci/steps.sh", "tests/support/ci/plans.sh", "scripts/source_copy.sh", ".gitignore"
+COPIED = "test.sh", "scripts/options.sh", "scripts/packages.sh", "scripts/release.sh", "scripts/source_copy.sh"
+COPIED += ".gitignore", *(f"tests/support/ci/{name}.sh" for name in ("commands", "runner", "steps"))
 COMMIT = "git add -A && git -c user.name=a -c user.email=a@example.org commit -qm change --allow-empty"
 
 
@@ -28,8 +28,6 @@ class Checkout:
             shutil.copy(ROOT / name, folder / name)
         self.program("cmake", "true")
         self.shell("git init -q")
-        # The steps of `all` run in a copy of the sources. With this link, they meet the test in the same `build`.
-        self.shell("mkdir build/sources; ln -s .. build/sources/build")
 
     def program(self, name: str, script: str) -> None:
         """It stands in for the program of this name."""
@@ -38,13 +36,12 @@ class Checkout:
         file.write_text(f"#!/bin/sh\n{script}\n")
         file.chmod(0o755)
 
-    def plan(self, whole: str = "", idle: str = "", **steps: str) -> None:
-        """Both plans get these steps. Those that `whole` and `idle` do not name take half of the machine."""
-        half = [name for name in steps if name not in f"{whole} {idle}".split()]
-        with (self.folder / "tests/support/ci/plans.sh").open("a") as plans:
-            plans.write(f"whole_steps=({whole}) idle_steps=({idle}) half_steps=({' '.join(half)})\n")
-            plans.writelines(f"steps_of_{plan}=({' '.join(steps)})\n" for plan in ("ci", "all"))
-            plans.writelines(f"step_{name}() {{ echo {name} >>build/begun; {steps[name]}; }}\n" for name in steps)
+    def plan(self, **steps: str) -> None:
+        """Both plans get these steps. The step `a_b` is b of the folder a."""
+        names = " ".join(name.replace("_", "/") for name in steps)
+        with (self.folder / "tests/support/ci/steps.sh").open("a") as file:
+            file.writelines(f"steps_of_{plan}=({names})\n" for plan in ("ci", "all"))
+            file.writelines(f"step_{name}() {{ echo {name} >>build/begun; {steps[name]}; }}\n" for name in steps)
         self.shell(COMMIT)
 
     def shell(self, command: str) -> None:

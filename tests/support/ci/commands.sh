@@ -1,69 +1,14 @@
-# Runs commands for test.sh, counts what they report, and sums up at the end. Sourced by test.sh.
-
-passed=0 failed=0 skipped=0
-failures=()
-untested=()        # commands whose tests all skipped
-times=()           # seconds and name of each command
-reports=$(mktemp)  # the output of failed tests, shown again at the end, where readers of a long log look first
-limit=             # seconds after which nothing may run any more; empty: no limit
-fail_fast=         # not empty: the first failure ends the run
-must_test=         # not empty: a command whose tests all skip has failed
-summary=           # lines for the end
-times_file=        # not empty: this file keeps the times and those lines
+# shellcheck shell=bash disable=SC2154
+# Runs the commands of a step, and counts what they report. test.sh sources it, and runner.sh has its variables.
 
 say() { printf '\n== %s\n' "$*"; }
-took() { times+=("$(printf '%5d s  %s' $((SECONDS - $1)) "$2")"); }  # took SINCE NAME
 
-# bounded COMMAND…: interrupted at `limit`, as by Ctrl-C, with all its processes, so that tests stop their servers.
+# bounded COMMAND…: at `limit`, it is interrupted as by Ctrl-C, with all its processes, so that tests stop their servers.
 bounded() {
   if [ -z "$limit" ]; then "$@"; return; fi
   local left=$((limit - SECONDS))
   # The inner timeout leaves the terminal's process group, so the outer one passes Ctrl-C on to it.
   timeout --foreground 0 timeout --signal=INT --kill-after=60 $((left > 1 ? left : 1)) "$@"
-}
-
-# shown KIND: what the screen shows of a test runner's output. CTest prints two lines per test, most of them about success.
-shown() {
-  [ "$1" = ctest ] || { cat; return; }
-  awk '/^ +Start +[0-9]+: /{ next }
-       /^ *[0-9]+\/[0-9]+ Test .* Passed /{ if (++passed % 100 == 0) { print "  " passed " passed"; fflush() } next }
-       { print; fflush() }'
-}
-
-# count NAME LOG KIND STATUS: adds the counts that a test runner printed. A runner that failed without counts is one failure.
-count() {
-  local name=$1 log=$2 kind=$3 status=$4 p=0 f=0 s=0
-  case $kind in
-    ctest)
-      p=$(grep -cE '^ *[0-9]+/[0-9]+ Test .* Passed' "$log"); s=$(grep -cE '^ *[0-9]+/[0-9]+ Test .*\*\*\*Skipped' "$log")
-      f=$(grep -cE '^ *[0-9]+/[0-9]+ Test .*\*\*\*(Failed|Timeout|Exception|Not Run)' "$log") ;;
-    pytest)
-      local line; line=$(grep -E '(passed|failed|error|skipped|no tests ran).* in [0-9.]+s' "$log" | tail -n 1)
-      p=$(sed -nE 's/.*[^0-9]([0-9]+) passed.*/\1/p' <<<" $line"); f=$(sed -nE 's/.*[^0-9]([0-9]+) failed.*/\1/p' <<<" $line")
-      s=$(sed -nE 's/.*[^0-9]([0-9]+) skipped.*/\1/p' <<<" $line")
-      local errors; errors=$(sed -nE 's/.*[^0-9]([0-9]+) error.*/\1/p' <<<" $line"); f=$(( ${f:-0} + ${errors:-0} )) ;;
-    step) [ "$status" -eq 0 ] && p=1 || f=1 ;;
-    optional_step) case $status in 0) p=1 ;; 77) s=1 status=0 ;; esac ;;  # With 77, it has said why it cannot run.
-  esac
-  p=${p:-0} f=${f:-0} s=${s:-0}
-  [ "$status" -ne 0 ] && [ "$f" -eq 0 ] && f=1
-  [ "$kind" != step ] && [ $((p + f + s)) -eq 0 ] && f=1
-  [ $((p + f)) -eq 0 ] && untested+=("$name") && [ -n "$must_test" ] && f=1
-  passed=$((passed + p)) failed=$((failed + f)) skipped=$((skipped + s))
-  [ "$f" -gt 0 ] && failures+=("$name")
-  return 0
-}
-
-# report NAME LOG KIND: the output of the failed tests only.
-report() {
-  printf '\n== failed in: %s\n' "$1"
-  case $3 in
-    ctest) awk '/^ *[0-9]+\/[0-9]+ Test / { wanted = /\*\*\*(Failed|Timeout|Exception|Not Run)/; lines = 0 }
-                /^ +Start +[0-9]+: / { next } /^[0-9]+% tests passed/ { wanted = 0 }
-                wanted && lines++ < 80' "$2" ;;
-    pytest) sed -n '/^=\+ \(FAILURES\|ERRORS\)/,$p' "$2" | head -n 200 ;;
-    *) tail -n 60 "$2" ;;
-  esac
 }
 
 # logged LOG COMMAND…: as with tee, but a process that the command leaves behind holds no pipe for which we would wait.
@@ -73,52 +18,114 @@ logged() (
   bounded "${@:2}" >>"$1" 2>&1
 )
 
-# run NAME KIND COMMAND…: once. A test that fails only sometimes may have found a race, so it gets no second attempt.
+# shown KIND: CTest prints two lines for each test, and Ninja one for each file. The screen gets only the others.
+shown() {
+  case $1 in
+    ctest) grep --line-buffered -vE '^ +Start +[0-9]+: |^ *[0-9]+/[0-9]+ Test .* Passed' ;;
+    build) grep --line-buffered -vE '^\[[0-9]+/[0-9]+\] |^-- ' ;;
+    *) cat ;;
+  esac
+}
+
+# counts KIND LOG STATUS: prints how many tests have passed, failed and skipped.
+counts() {
+  local p=0 f=0 s=0 line
+  case $1 in
+    ctest)
+      line='^ *[0-9]+/[0-9]+ Test .*'
+      p=$(grep -cE "$line Passed" "$2") s=$(grep -cE "$line\*\*\*Skipped" "$2")
+      f=$(grep -cE "$line\*\*\*(Failed|Timeout|Exception|Not Run)" "$2") ;;
+    pytest)
+      line=$(grep -E '(passed|failed|error|skipped|no tests ran).* in [0-9.]+s' "$2" | tail -n 1)
+      number_of() { [[ $line =~ ([0-9]+)\ $1 ]] && echo "${BASH_REMATCH[1]}" || echo 0; }
+      p=$(number_of passed) f=$(($(number_of failed) + $(number_of error))) s=$(number_of skipped) ;;
+    *) case $3 in 0) p=1 ;; 77) echo 0 0 1; return ;; esac ;;  # With 77, a program has said why it cannot run.
+  esac
+  # A command that fails without counts, or that finds no test, is one failure.
+  ((f > 0 || ($3 == 0 && p + s > 0))) || f=1
+  echo "$p $f $s"
+}
+
+# failures_in KIND LOG: prints the output of the failed tests.
+failures_in() {
+  case $1 in
+    ctest) awk '/^ *[0-9]+\/[0-9]+ Test / { wanted = /\*\*\*(Failed|Timeout|Exception|Not Run)/; lines = 0 }
+                /^ +Start +[0-9]+: / { next } /^[0-9]+% tests passed/ { wanted = 0 }
+                wanted && lines++ < 80' "$2" ;;
+    pytest) sed -n '/^=\+ \(FAILURES\|ERRORS\)/,$p' "$2" | head -n 200 ;;
+    *) shown "$1" <"$2" | tail -n 60 ;;
+  esac
+}
+
+# run NAME KIND COMMAND…: KIND is pytest, ctest, program or build. A failed build ends the step.
+# A test that fails only sometimes may have found a race, so nothing gets a second attempt.
 run() {
-  local name=$1 kind=$2 since=$SECONDS failed_before=$failed log status; shift 2
-  log=$(mktemp)
+  local name=$1 kind=$2 since=$SECONDS log status p f s
+  log=$(mktemp -p "$notes")
   say "$name"
-  logged "$log" "$@" | shown "$kind"
+  logged "$log" "${@:3}" | shown "$kind"
   status=${PIPESTATUS[0]}
-  count "$name" "$log" "$kind" "$status"
-  [ "$failed" -eq "$failed_before" ] || report "$name" "$log" "$kind" >>"$reports"
-  took "$since" "$name"
-  rm -f "$log"
-  [ -z "$fail_fast" ] || [ "$failed" -eq 0 ] || finish
-  return "$status"
+  read -r p f s < <(counts "$kind" "$log" "$status")
+  echo "$p $f $s $((SECONDS - since)) $name" >>"$notes/commands"
+  [ "$f" -eq 0 ] || { say "failed in: $name"; failures_in "$kind" "$log"; } >>"$notes/failures"
+  [ "$f" -eq 0 ] || { [ -z "$fail_fast" ] && [ "$kind" != build ]; } || exit 1
+  [ -z "$limit" ] || [ "$SECONDS" -lt "$limit" ] || exit 1
+  [ "$p" -gt 0 ] && [ "$f" -eq 0 ]
 }
 
-packages() {  # packages PURPOSE…: ends the run if they cannot be installed
-  local since=$SECONDS
-  need_packages "$@" || { failed=$((failed + 1)); failures+=("installing packages"); finish; }
-  [ $((SECONDS - since)) -lt 5 ] || took "$since" "installing packages"
+packages() { need_packages "$@" || exit 1; }  # packages PURPOSE…
+
+# build PRESET TARGETS [CMAKE OPTION…]
+build() {
+  # shellcheck disable=SC2016
+  run "build ($1)" build sh -c 'preset=$0 targets=$1; shift
+    cmake --preset "$preset" "$@" && cmake --build --preset "$preset" --target $targets' "$@"
 }
 
-configure() { quietly "configure ($1)" cmake --preset "$@"; }  # configure PRESET [CMAKE OPTION…]
-compile() { quietly "build ($*)" cmake --build --preset "$1" ${2:+--target "${@:2}"}; }  # compile PRESET [TARGET…]
-build() { configure "$@"; compile "$1"; }  # build PRESET [CMAKE OPTION…]
+with_tests=(-DARMAZEM_TESTS=ON -DARMAZEM_BENCH=OFF)
+build_release() { packages build test cluster "$@"; build release all "${with_tests[@]}" -DARMAZEM_WERROR=ON; }
 
-quietly() {  # quietly NAME COMMAND…: shows the output only if the command fails, which ends the run
-  local name=$1 since=$SECONDS log; shift
-  log=$(mktemp)
-  say "$name"
-  if bounded "$@" >"$log" 2>&1; then
-    tail -n 1 "$log"; rm -f "$log"; took "$since" "$name"
-  else
-    grep -v '^\[[0-9]*/[0-9]*\]' "$log" | tail -n 60; rm -f "$log"; failed=$((failed + 1)); failures+=("$name"); finish
-  fi
+preset=release       # The tests use this build.
+marks="not repeats"  # These tests of pytest run.
+
+# Tests on real servers wait more than they compute. Under a sanitizer they compute, and ten at once miss their deadlines.
+ctests() {
+  local jobs=10
+  [ "$preset" = release ] || jobs=$(($(nproc) + 1))
+  run "ctest $*" ctest ctest --test-dir "build/$preset" --output-on-failure -j "$jobs" "$@"
+  # CTest does not say why a test was skipped, but its log does.
+  awk '/: Skipped$/ { getline reason } /^\[  SKIPPED \] [^ ]+ \(/ { print "skipped: " $4 ": " reason }' \
+    "build/$preset/Testing/Temporary/LastTest.log"
 }
 
-finish() {
-  cat "$reports"; rm -f "$reports"
-  echo
-  {
-    [ ${#times[@]} -gt 1 ] && printf '%s\n' "${times[@]}" "$(printf '%5d s  total' $SECONDS)" ""
-    [ -n "$summary" ] && printf '%s\n' "$summary" ""
-  } | tee ${times_file:+"$times_file"}
-  [ ${#untested[@]} -gt 0 ] && printf 'not tested, because all tests skipped: %s\n' "${untested[@]}"
-  [ ${#failures[@]} -gt 0 ] && printf 'failed in: %s\n' "${failures[@]}"
-  echo "$passed passed, $failed failed, $skipped skipped"
-  [ "$failed" -eq 0 ] && [ $((passed + skipped)) -gt 0 ]
-  exit
+python=(/usr/bin/python3 -B)
+
+# pytests NAME PROCESSES ARGUMENT…: each process takes whole files.
+pytests() {
+  run "$1" pytest env ARMAZEM_BIN="$PWD/build/$preset/bin/armazem" PYTHONDONTWRITEBYTECODE=1 "${python[@]}" -m pytest -q \
+    -c tests/pytest.ini -m "$marks" --durations 5 --dist loadfile -n $(($2 > 1 ? $2 : 0)) "${@:3}"
+}
+
+# script NAME ARGUMENT…: it runs a Python program of the tests.
+script() { run "$1" program env ARMAZEM_BIN="$PWD/build/release/bin/armazem" "${python[@]}" "${@:2}"; }
+
+# The cluster has real servers, and runs until the end of the step.
+start_cluster() {
+  cluster_directory=$(mktemp -d)
+  trap stop_cluster EXIT
+  say "a cluster for the tests"
+  bounded "${python[@]}" tests/support/whole_cluster.py start "$cluster_directory" >"$cluster_directory/variables" || exit 1
+  # shellcheck disable=SC1091
+  . "$cluster_directory/variables"
+}
+stop_cluster() {
+  trap - EXIT
+  "${python[@]}" tests/support/whole_cluster.py stop "$cluster_directory"
+  rm -rf "$cluster_directory"
+  unset ARMAZEM_CLUSTER ARMAZEM_CLUSTER_{URL,REDIS_URL} ARMAZEM_TEST_{POSTGRES,REDIS,AMQP,AMQP_APP}
+}
+
+# on_the_cluster NAME ARGUMENT…: the tests reach it through NGINX and HAProxy.
+on_the_cluster() {
+  ARMAZEM_URL=$ARMAZEM_CLUSTER_URL ARMAZEM_REDIS_URL=$ARMAZEM_CLUSTER_REDIS_URL ARMAZEM_URL_VIA_PROXY=1 pytests "$1" 6 "${@:2}"
 }

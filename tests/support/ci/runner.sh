@@ -1,131 +1,140 @@
 # shellcheck shell=bash disable=SC2034,SC2154
-# Runs the steps of 'ci' and 'all'. Sourced by test.sh, after tests/support/stages.sh, whose variables it uses.
+# Chooses and runs the steps of steps.sh, remembers those that have passed, and sums up. test.sh sources it.
 
-absent=()  # The caller has allowed the tests of these steps to skip.
+# `commands` has a line for each command of the running step: passed, failed, skipped, seconds and name.
+# `failures` has the output of failed tests, which is shown again at the end, where readers of a long log look first.
+notes=$(mktemp -d)
+trap 'rm -rf "$notes"' EXIT
+passed=0 failed=0 skipped=0
+summary=() failures=() untested=()
+step_seconds_max=  # If it is not empty, a step fails after this time.
+fail_fast=         # If it is not empty, the first failure ends the step.
+must_test=         # If it is not empty, a step fails when all tests of a command skip, unless it is `absent`.
+absent=()
+record=build/steps # It has a file for each step, with the commit on which the step has passed.
 
 is_among() { [[ " ${*:2} " == *" $1 "* ]]; }  # is_among WORD OTHER…
 
-# run_step STEP: a step without a function of its own is the stage of that name.
+# run_step STEP [OPTION…]: the step has a shell of its own. This sets `result` to passed, absent or failed.
 run_step() {
-  local without_repeats=1 must_test=1
-  ! is_among "$1" "${absent[@]}" || must_test=
-  if declare -F "step_$1" >/dev/null; then "step_$1"; else "stage_$1"; fi
+  local since=$SECONDS limit=${step_seconds_max:+$((SECONDS + step_seconds_max))} status p f s seconds name lines=()
+  local failed_before=$failed
+  say "step $1"
+  : >"$notes/commands"
+  ("step_${1/\//_}" "${@:2}"; exit 0)
+  status=$? result=passed
+  [ "$status" -ne 2 ] || [ $# -eq 1 ] || exit 2  # The step has refused an option.
+  while read -r p f s seconds name; do
+    passed=$((passed + p)) failed=$((failed + f)) skipped=$((skipped + s))
+    [ $((p + f)) -gt 0 ] || { result=absent; untested+=("$name"); }
+    lines+=("$(printf '%21d s  %s' "$seconds" "$name")")
+  done <"$notes/commands"
+  [ "$result" != absent ] || [ -z "$must_test" ] || is_among "$1" "${absent[@]}" || status=1
+  [ "$failed" -gt "$failed_before" ] || { [ "$status" -eq 0 ] && [ ${#lines[@]} -gt 0 ]; } || failed=$((failed + 1))
+  [ "$failed" -eq "$failed_before" ] || { result=failed; failures+=("$1"); }
+  summary+=("$(printf '%5d s  %-6s  %s' $((SECONDS - since)) "$result" "$1")")
+  echo "${summary[-1]}"
+  summary+=("${lines[@]}")
 }
 
-# one_after_another STEP…: the first failure ends the run.
-one_after_another() {
-  local step since fail_fast=1
-  for step; do
-    since=$SECONDS
-    say "step $step"
-    run_step "$step"
-    [ "$failed" -eq 0 ] || finish
-    summary+=$'\n'$(result_line "$since" passed "$step")
+# It prints the commit, or nothing if the sources differ from it.
+clean_commit() {
+  local changes
+  changes=$(git --no-optional-locks status --porcelain --untracked-files=normal) && [ -z "$changes" ] && git rev-parse HEAD
+}
+
+has_passed() { [ -n "$2" ] && grep -qsxF "$2" "$record/$1"; }  # has_passed STEP COMMIT
+
+# A step counts for a commit only if the sources were that commit's at its start and at its end.
+# scripts/release.sh looks for the file passed-commit.
+run_and_remember() {
+  local commit step
+  commit=$(clean_commit)
+  [ -z "$commit" ] || rm -f "$record/$1" "$record/passed-commit"
+  run_step "$1"
+  [ "$result" = passed ] && [ -n "$commit" ] && [ "$commit" = "$(clean_commit)" ] || return 0
+  mkdir -p "$(dirname "$record/$1")"
+  echo "$commit" >"$record/$1"
+  for step in "${steps_of_all[@]}"; do has_passed "$step" "$commit" || return 0; done
+  echo "$commit" >"$record/passed-commit"
+}
+
+# The commit decides the seeds, so a second attempt meets the failure of the first.
+choose_the_seed() {
+  local commit
+  commit=$(git rev-parse HEAD) || commit=$RANDOM
+  export ARMAZEM_TEST_SEED=${ARMAZEM_TEST_SEED:-$((16#${commit:0:7}))}
+  summary+=("seed: ARMAZEM_TEST_SEED=$ARMAZEM_TEST_SEED")
+}
+
+# begin_plan PLAN STEPS OPTION…: for ci and all, it reads --absent, and leaves the other words in `words`.
+begin_plan() {
+  local plan=$1 steps
+  read -ra steps <<<"$2"
+  shift 2
+  words=() must_test=1 step_seconds_max=$((minutes_max * 60))
+  for ((; $# > 0; )); do
+    if [ "$1" = --absent ]; then
+      is_among "${2:-}" "${steps[@]}" || unknown_option "./test.sh $plan --absent" "${2:-}" "${steps[@]}"
+      absent+=("$2"); shift
+    else
+      words+=("$1")
+    fi
+    shift
+  done
+  choose_the_seed
+}
+
+run_ci() {
+  local word steps=() at
+  begin_plan ci "${steps_of_ci[*]}" "$@"
+  fail_fast=1 marks="not slow and not repeats"
+  for word in "${words[@]}"; do
+    if [ "$word" = --keep-going ]; then fail_fast=
+    elif is_among "$word" "${steps_of_ci[@]}"; then steps+=("$word")
+    else unknown_option "./test.sh ci" "$word" --absent --keep-going "${steps_of_ci[@]}"
+    fi
+  done
+  [ ${#steps[@]} -gt 0 ] || steps=("${steps_of_ci[@]}")
+  for at in "${!steps[@]}"; do
+    run_step "${steps[at]}"
+    [ "$result" != failed ] || [ -z "$fail_fast" ] || { summary+=("To continue: ./test.sh ci ${steps[*]:at}"); return; }
   done
 }
 
-result_line() { printf '%5d s  %-8s  %s\n' $((SECONDS - $1)) "$2" "$3"; }  # result_line SINCE RESULT STEP
-
-# lock_record FOLDER: descriptor 9 holds the lock. Close it for any command that may leave a process behind.
-lock_record() {
-  record=$PWD/$1
-  mkdir -p "$record"
-  exec 9>"$record.lock"
-  flock -n 9 || { echo "test.sh: another run of 'all', or one of its steps, still uses $1" >&2; rm -f "$reports"; exit 1; }
-}
-
-# enter_a_copy FOLDER: sets `tree` to the id of the sources that this run tests.
-enter_a_copy() {
-  local name status
-  tree=$(copy_the_sources "$1" "$commit" 9>&-)
-  status=$?  # In a condition, the function would not end at its first error.
-  [ "$status" -eq 0 ] || { failed=1 failures+=("copying the sources"); finish; }
-  for name in ARMAZEM_REDIS_{CASES,SAMPLES} "${!ARMAZEM_RELEASED_@}"; do
-    [ -z "${!name:-}" ] || export "$name=$(realpath -ms -- "${!name}")"
-  done
-  unset GIT_DIR GIT_WORK_TREE GIT_INDEX_FILE
-  cd "$1" || exit 1
-}
-
-is_committed() { [ "$tree" = "$(git rev-parse "$commit^{tree}")" ]; }
-
-# open_record CONTINUES: the record gets the state, and each step's output and result. If CONTINUES is not empty and the
-# state is the same, the steps that have passed do not run again.
-open_record() {
-  local state="$commit $tree $ARMAZEM_TEST_SEED"
-  recorded_steps=()
-  if [ -z "$1" ] || ! grep -qsxF "$state" "$record/state"; then
-    [ -z "$1" ] || say "No step has passed on these sources yet, so all of them run."
-    rm -rf "$record"
-    mkdir -p "$record"
-    echo "$state" >"$record/state"
-  fi
-  is_committed || say "The sources differ from the commit, so this run allows no release."
-  rm -rf "$record"/{Testing,passed-commit}
-  : >"$record/CTestTestfile.cmake"
-}
-
-# schedule KIND STEP…: makes the steps tests of CTest, which has five slots. Those that come first begin first.
-#   whole  needs the machine, and takes four slots
-#   half   takes two
-#   idle   takes the fifth, and gets only the CPU time that the others leave. It must not depend on timing, and
-#          may take four times as long as the others
-schedule() {
-  local step niceness=0 seconds_max=$step_seconds_max properties allowance
-  case $1 in
-    whole) properties="PROCESSORS 4" ;;
-    half) properties="PROCESSORS 2" ;;
-    idle) properties="RESOURCE_LOCK idle" niceness=19 seconds_max=$((4 * step_seconds_max)) ;;
-  esac
-  for step in "${@:2}"; do
-    recorded_steps+=("$step")
-    ! grep -qsw passed "$record/$step/result" || continue
-    rm -rf "${record:?}/$step"
-    allowance=
-    ! is_among "$step" "${absent[@]}" || allowance="--absent $step"
-    cat >>"$record/CTestTestfile.cmake" <<EOT
-add_test($step bash -c [[. "\$0" && take_step "\$@"]] [[${BASH_SOURCE[0]}]] [[$record]] $step
-         nice -n $niceness ./test.sh step $step --built $allowance)
-set_tests_properties($step PROPERTIES WORKING_DIRECTORY [[$PWD]] COST $((1000 - ${#recorded_steps[@]}))
-                     TIMEOUT $seconds_max $properties)
-EOT
-  done
-}
-
-# after FIRST STEP…: these steps begin when FIRST has ended.
-after() { echo "set_tests_properties(${*:2} PROPERTIES DEPENDS $1)" >>"$record/CTestTestfile.cmake"; }
-
-# take_step FOLDER STEP COMMAND…: CTest calls it in a new shell.
-take_step() {
-  local folder=$1/$2 result=passed
-  mkdir "$folder"
-  "${@:3}" >"$folder/log" 2>&1 </dev/null 9>&- || result=failed
-  [ "$result" = failed ] || ! grep -q '^not tested, because' "$folder/log" || result=absent
-  result_line 0 "$result" "$2" >"$folder/result"
-  [ "$result" != failed ]
-}
-
-# scripts/release.sh looks for the file passed-commit. No step was absent then, and the commit is what was tested.
-run_the_scheduled() {
+run_all() {
   local step
-  say "The output of each step goes to $record/STEP/log."
-  setpriv --pdeathsig TERM ctest --test-dir "$record" -j 5 --no-tests=ignore
-  for step in "${recorded_steps[@]}"; do add_up "$step"; done
-  [ $((failed + ${#untested[@]})) -gt 0 ] || ! is_committed || echo "$commit" >"$record/passed-commit"
+  begin_plan all "${steps_of_all[*]}" "$@"
+  [ ${#words[@]} -eq 0 ] || unknown_option "./test.sh all" "${words[0]}" --absent
+  for step in "${steps_of_all[@]}"; do
+    if has_passed "$step" "$(clean_commit)"; then
+      summary+=("   before passed  $step") passed=$((passed + 1))
+    else
+      run_and_remember "$step"
+    fi
+  done
+  has_passed passed-commit "$(clean_commit)" || summary+=("No release: each step must pass on a commit without changes.")
 }
 
-# add_up STEP: a step has failed unless its result says otherwise.
-add_up() {
-  local log=$record/$1/log result counts
-  result=$(grep -s . "$record/$1/result") || result="         failed    $1"
-  summary+=$'\n'$result
-  read -ra counts < <(sed -nE 's/^([0-9]+) passed, ([0-9]+) failed, ([0-9]+) skipped$/\1 \2 \3/p' "$log" | tail -n 1)
-  passed=$((passed + counts[0])) skipped=$((skipped + counts[2]))
-  case $result in
-    *" passed "*) ;;
-    *" absent "*) untested+=("$1") ;;
-    *)
-      failed=$((failed + (counts[1] > 0 ? counts[1] : 1))) failures+=("$1")
-      { say "the end of $log"; tail -n 250 "$log"; } >>"$reports" ;;
-  esac
+# run_folder FOLDER[/STEP] [OPTION…]
+run_folder() {
+  local name=${1#tests/} step
+  name=${name%/}
+  is_among "$name" "${folders[@]}" "${steps_of_all[@]}" "${steps_by_hand[@]}" ||
+    unknown_option ./test.sh "$1" check ci all "${folders[@]}" "${steps_of_all[@]}" "${steps_by_hand[@]}"
+  [ $# -eq 1 ] || is_among "$name" "${steps_with_options[@]}" || unknown_option "./test.sh $name" "$2"
+  if [ $# -gt 1 ] || is_among "$name" "${steps_by_hand[@]}"; then run_step "$name" "${@:2}"; return; fi
+  choose_the_seed
+  for step in "${steps_of_all[@]}"; do
+    [[ $step != "$name" && $step != "$name"/* ]] || run_and_remember "$step"
+  done
+}
+
+finish() {
+  [ ! -e "$notes/failures" ] || cat "$notes/failures"
+  printf '%s\n' "" "${summary[@]}" "$(printf '%5d s  total' $SECONDS)" ""
+  [ ${#untested[@]} -eq 0 ] || printf 'not tested, because all tests skipped: %s\n' "${untested[@]}"
+  [ ${#failures[@]} -eq 0 ] || printf 'failed in: %s\n' "${failures[@]}"
+  echo "$passed passed, $failed failed, $skipped skipped"
+  exit $((failed > 0))
 }
