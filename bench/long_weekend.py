@@ -4,7 +4,8 @@
     python3 bench/long_weekend.py --jobs 100000 --only bullmq laravel
     python3 bench/long_weekend.py --jobs 1000                        only checks that it works; ignore its figures
 
-The programs are those of `./test.sh applications/backlogs`, which installs what they need. bench/README.md explains the table.
+The programs are those of `./test.sh applications/backlogs`, which installs what they need. bench/README.md explains the
+table.
 """
 
 import argparse

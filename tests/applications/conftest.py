@@ -4,9 +4,9 @@ import contextlib
 
 import pytest
 
+from api.resp.conftest import server  # noqa: F401 (with ARMAZEM_URL and ARMAZEM_REDIS_URL it is that cluster)
 from cluster import Cluster, ports
 from endpoint import Endpoint
-from api.resp.conftest import server  # noqa: F401 (with ARMAZEM_URL and ARMAZEM_REDIS_URL it is that cluster)
 from support import api_keys
 from support.cluster_view import ClusterView
 from support.scratch import scratch_directory

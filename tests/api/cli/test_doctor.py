@@ -1,4 +1,5 @@
-"""`armazem doctor` on one server, and on tiers that do not answer. tests/cluster/servers has the tests with real tiers."""
+"""`armazem doctor` on one server, and on tiers that do not answer. tests/cluster/servers has the tests with real
+tiers."""
 
 import contextlib
 import os

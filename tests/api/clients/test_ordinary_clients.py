@@ -1,4 +1,5 @@
-"""The HTTP clients of other languages, with their default settings. tests/api/http/test_proxies.py has NGINX and HAProxy.
+"""The HTTP clients of other languages, with their default settings. tests/api/http/test_proxies.py has NGINX and
+HAProxy.
 
 Each program in ordinary/ gets a URL and a folder whose name has a space. It stores "Olá" as FOLDER/1 for good and as
 FOLDER/2 until a time, and prints the list of the folder.

@@ -1,4 +1,5 @@
-"""The steps that the manual runs inside the container. tests/shipped/docker and tests/shipped/packages run its whole text."""
+"""The steps that the manual runs inside the container. tests/shipped/docker and tests/shipped/packages run its whole
+text."""
 
 import contextlib
 import os

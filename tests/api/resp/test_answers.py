@@ -62,7 +62,8 @@ def test_scores_keep_the_notation_of_earlier_releases(redis, key):
 
 @pytest.mark.usefixtures("owns_process")
 def test_scan_gives_each_key_once_also_through_another_connection(server, connect_redis, key):
-    """Beside other tests' long scripts, a cluster's processes do not share cursors. tests/cluster/servers has that case."""
+    """Beside other tests' long scripts, a cluster's processes do not share cursors. tests/cluster/servers has that
+    case."""
     names = sorted(f"{key}:{number}".encode() for number in range(2500))
     assert connect_redis(server)("MSET", *(word for name in names for word in (name, 1))) == "OK"
     cursor, pages = 0, []

@@ -18,7 +18,9 @@ from support.guide import Shell, commands, guide
 from support.server import ROOT, Server
 from support.wait import until
 
-PACKAGE = "needs an installed package; tests/shipped/packages upgrades, restarts, removes and purges it in a fresh system"
+PACKAGE = (
+    "needs an installed package; tests/shipped/packages upgrades, restarts, removes and purges it in a fresh system"
+)
 OF_THE_MACHINE = "is a tool of the machine, and gets no input from Armazém"
 COCKROACH = "needs CockroachDB, and the guide says that it is not tested"
 OF_A_SERVER = "is a server's own tool, and is named without the options that reach that server"

@@ -15,7 +15,12 @@ import time
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent), str(HERE.parents[1]), str(HERE.parents[1] / "cluster"), str(HERE.parents[2] / "scripts")]
+sys.path[:0] = [
+    str(HERE.parent),
+    str(HERE.parents[1]),
+    str(HERE.parents[1] / "cluster"),
+    str(HERE.parents[2] / "scripts"),
+]
 
 from arguments import Parser  # noqa: E402 (the path comes first)
 from faults.slips.sites import SITES  # noqa: E402

@@ -1,4 +1,5 @@
-"""./start.sh --docker --backup and --restore. tests/cluster/e2e has more kinds of damage, for the checks that both share."""
+"""./start.sh --docker --backup and --restore. tests/cluster/e2e has more kinds of damage, for the checks that both
+share."""
 
 import contextlib
 import os

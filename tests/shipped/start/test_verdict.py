@@ -1,4 +1,5 @@
-"""The last lines of a status, with stand-ins for the doctor. tests/cluster/servers/test_degraded.py has the real one."""
+"""The last lines of a status, with stand-ins for the doctor. tests/cluster/servers/test_degraded.py has the real
+one."""
 
 import json
 import shlex

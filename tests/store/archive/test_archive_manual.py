@@ -1,4 +1,5 @@
-"""The manual's commands run as printed, apart from paths and ports. tests/shipped/docker and tests/shipped/packages undo a FLUSHALL."""
+"""The manual's commands run as printed, apart from paths and ports. tests/shipped/docker and tests/shipped/packages
+undo a FLUSHALL."""
 
 import contextlib
 import os

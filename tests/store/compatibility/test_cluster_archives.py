@@ -1,4 +1,5 @@
-"""The archive of a released cluster gives a whole backup. tests/cluster/servers/test_released_archive.py continues it."""
+"""The archive of a released cluster gives a whole backup. tests/cluster/servers/test_released_archive.py continues
+it."""
 
 import subprocess
 import sys

@@ -149,7 +149,9 @@ def test_other_sources_begin_anew(checkout: Checkout, change: str) -> None:
     assert checkout.run("./test.sh all").begun == ["good"]
 
 
-@pytest.mark.parametrize(("before", "during"), [("touch new", ":"), ("touch new", "rm new"), (":", "touch new"), (":", COMMIT)])
+@pytest.mark.parametrize(
+    ("before", "during"), [("touch new", ":"), ("touch new", "rm new"), (":", "touch new"), (":", COMMIT)]
+)
 def test_sources_that_differ_from_the_commit_allow_no_release(checkout: Checkout, before: str, during: str) -> None:
     checkout.plan(good=f"{during}; {GOOD}")
     checkout.shell(f"git config status.showUntrackedFiles no; {before}")
