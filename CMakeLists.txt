@@ -23,6 +23,7 @@ if(NOT ARMAZEM_CLUSTER_DRIVERS)
 endif()
 
 list(APPEND CMAKE_MODULE_PATH "${CMAKE_SOURCE_DIR}/cmake")
+include(cxx_library)   # GCC 16, and its C++ library beside the program
 include(toolchain)     # ccache, linker, language standard, output folders
 include(hardening)     # target armazem_flags: warnings, hardening or sanitizers
 include(dependencies)  # everything third-party, in one place

@@ -3,14 +3,6 @@ set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
-if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  # It serves clang-tidy and the fuzzers. Left alone, it would take the older C++ library of Debian's GCC.
-  execute_process(COMMAND g++ -print-libgcc-file-name OUTPUT_VARIABLE libgcc COMMAND_ERROR_IS_FATAL ANY)
-  cmake_path(GET libgcc PARENT_PATH gcc_folder)
-  cmake_path(NORMAL_PATH gcc_folder)
-  add_compile_options("$<$<COMPILE_LANGUAGE:CXX>:--gcc-install-dir=${gcc_folder}>")
-  add_link_options("--gcc-install-dir=${gcc_folder}")
-endif()
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG")
 if(ARMAZEM_QUICK_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # The parts of -O2 that make this program faster. The others take a fifth of a build.
@@ -33,6 +25,8 @@ if(ARMAZEM_CCACHE)
   set(ccache_settings "CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime")
   # No result depends on the place of the checkout, so a new folder finds them all.
   list(APPEND ccache_settings "CCACHE_BASEDIR=${CMAKE_SOURCE_DIR}" CCACHE_NOHASHDIR=1)
+  # Nor does it depend on when the compiler was installed, so the image and a new machine find them, too.
+  list(APPEND ccache_settings "CCACHE_COMPILERCHECK=%compiler% -v")
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     # ccache does not recognise GCC behind a script, and would then make the precompiled headers anew in each folder.
     list(APPEND ccache_settings CCACHE_COMPILERTYPE=gcc)
