@@ -54,15 +54,11 @@ if(ARMAZEM_SWAGGER_UI)
     list(APPEND pages "${assets_build}/guide/${name}.html")
     list(APPEND assets "/ui/guide/${name}.html|${assets_build}/guide/${name}.html")
   endforeach()
-  # Bookmarks of these addresses lead to the page that has their subject.
-  foreach(name IN ITEMS benchmarks benchmarks-cluster benchmarks-list benchmarks-tls benchmarks-transfer benchmarks-watch)
-    list(APPEND assets "/ui/guide/${name}.html|${assets_build}/guide/performance.html")
-  endforeach()
   file(MAKE_DIRECTORY "${assets_build}/guide")
   add_custom_command(
     OUTPUT ${pages}
     COMMAND "${ARMAZEM_NODE}" "${assets_source}/cmake/guide.mjs" "${marked}" "${assets_build}/guide" ${documents}
-    DEPENDS ${documents} "${marked}" "${assets_source}/cmake/guide.mjs" "${assets_source}/cmake/moved_sections.json"
+    DEPENDS ${documents} "${marked}" "${assets_source}/cmake/guide.mjs"
     COMMENT "Rendering the documentation" VERBATIM)
 else()
   list(APPEND assets "/swagger-ui/index.html|${assets_source}/swagger-ui/absent.html")

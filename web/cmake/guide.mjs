@@ -8,16 +8,6 @@ const { Marked } = await import(pathToFileURL(marked));
 const names = new Set(files.map((file) => basename(file, '.md')));
 if (names.size !== files.length) throw new Error('Two pages in docs/ have the same file name. Rename one of them.');
 
-/** For each page: the anchors that a release served there, and the address that has their subject now. */
-const moved = JSON.parse(readFileSync(new URL('moved_sections.json', import.meta.url), 'utf8'));
-
-/** A bookmark of a section that has moved leads to a link to its new place. */
-function movedSections(name) {
-  const items = Object.entries(moved[name] ?? {})
-    .map(([anchor, address]) => `<li id="${anchor}"><a href="${address}">${anchor.replaceAll('-', ' ')}</a></li>\n`);
-  return items.length ? `<h2>Sections that have moved</h2>\n<ul>\n${items.join('')}</ul>` : '';
-}
-
 const linkToPage = /^(?:(?:\.\.\/)?(?:use|operate|cluster|reference|internals)\/)?([\w-]+)\.md(#.*)?$/;
 
 /** As on GitHub, so that links between the documents lead to the same places. */
@@ -51,7 +41,7 @@ for (const file of files) {
 <body>
   <main class="guide">
 <p><a href="../../">Console</a> · <a href="README.html">All pages</a> · <a href="operations.html">Alerts</a> · <a href="api.html">API</a></p>
-${new Marked({ renderer }).parse(text)}${movedSections(basename(file, '.md'))}
+${new Marked({ renderer }).parse(text)}
   </main>
 </body>
 </html>
