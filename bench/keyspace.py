@@ -23,7 +23,6 @@ from lib.redis_servers import port_of
 from support.resp import RespConnection
 from support.thread_times import busy_seconds
 
-QUICK_INFO = "--redis-quick-info"
 SCAN_AND_DELETE = """
 local cursor, count = '0', 0
 repeat
@@ -77,13 +76,10 @@ def first_info(program: Path, folder: Path) -> Figures:
     with serving(program, folder) as (_, redis):
         for number in range(1000):
             assert redis("SET", f"{number:04}", os.urandom(400_000)) == "OK"
-    usage = subprocess.check_output([program, "serve", "--help"], text=True, timeout=30)
-    for flags in [[], [QUICK_INFO]] if QUICK_INFO in usage else [[]]:
-        with serving(program, folder, *flags) as (pid, redis):
-            before = read_mib(pid)
-            redis("INFO")
-            name = ", ".join(["first INFO over 1,000 values of 400 kB", *flags, "MiB read until its answer"])
-            yield name, read_mib(pid) - before
+    with serving(program, folder) as (pid, redis):
+        before = read_mib(pid)
+        redis("INFO")
+        yield "first INFO over 1,000 values of 400 kB, MiB read until its answer", read_mib(pid) - before
 
 
 def main() -> None:

@@ -53,5 +53,6 @@ class Parser(argparse.ArgumentParser):
         if unknown:
             word = unknown[0].split("=")[0]
             closest = difflib.get_close_matches(word, self._option_string_actions, n=1)
-            self.error(f"unknown option '{word}'." + (f" Did you mean '{closest[0]}'?" if closest else ""))
+            self.error(f"unknown option '{word}'." + (f" Did you mean '{closest[0]}'?" if closest else "")
+                       + " If an earlier release had it, CHANGELOG.md says what to use now.")
         return parsed, unknown

@@ -6,8 +6,8 @@ import shutil
 import signal
 import sys
 
-from arguments import Parser, add_spelling, host_names, not_empty, one_server_as, or_none, path
-from cluster import backup, checksums, cockroach, copies, dumps, operator_settings, output, server_path, upgrade
+from arguments import Parser, add_spelling, host_names, not_empty, or_none, path
+from cluster import backup, checksums, cockroach, copies, dumps, operator_settings, output, server_path
 from cluster.archive import options as archive_options
 from cluster.archive import restoring, times
 from cluster.archive import state as archive_state
@@ -67,21 +67,19 @@ def parse(arguments):
                             "Job queues need 'redis-proxy-hand-over = true' in the file of --config")
     start.add_argument("--port-base", type=base, metavar="N",
                        help=f"all other ports are this and up to 999 more (default {DEFAULT_BASE})")
-    apis = start.add_argument("--apis", type=count, metavar="N", help="API processes (default: one per two cores, at most 3)")
-    add_spelling(start, apis, "--api")
+    start.add_argument("--apis", type=count, metavar="N", help="API processes (default: one per two cores, at most 3)")
     start.add_argument("--workers", type=count, metavar="N", help="workers (default: as many)")
     start.add_argument("--hosts", type=host_names, metavar="NAMES",
                        help="host names that clients use besides localhost and IP addresses, separated by commas")
-    sql = start.add_argument("--sql", choices=list(SQL_STORES), type=one_server_as("single"),
+    sql = start.add_argument("--sql", choices=list(SQL_STORES),
                              help="the SQL store: PostgreSQL on three nodes (patroni, the default), CockroachDB on three nodes,\n"
-                                  "or one PostgreSQL server (single, or postgres). Chosen at the first start")
+                                  "or one PostgreSQL server (single). Chosen at the first start")
     add_spelling(start, sql, "--store")
     start.add_argument("--queue-when", choices=("always", "slow"),
                        help="when writes go through RabbitMQ: always (the default), or only while the SQL store is slow\n"
                             "or unavailable, which needs less CPU time")
     start.add_argument("--only", type=not_empty, metavar="LIST", help="only these tiers or components, separated by commas")
     start.add_argument("--check-options", action="store_true", help=argparse.SUPPRESS)  # for start.sh, before it builds
-    upgrade.add_option(start)
     operator_settings.add_options(start)
     times.add_option(start, "go back to this time of the archive, or with --backup only write its state to the file")
     other = start.add_mutually_exclusive_group()
@@ -216,17 +214,12 @@ def bring_up(cluster, before, names, options, past):
         return offer_patroni(cluster)
     if whole:
         cluster.components["haproxy"].end_predecessors()  # A rolling restart that failed has left them.
-        finish_upgrade(cluster, options)
     print_welcome(cluster)
     if whole:
         archive_state.print_after_start(cluster.patroni_primary(), cluster.settings.choices.values)
     for risk in outdated(cluster) + (dead_letters(cluster) if whole else []):
         print(risk)
     return 0
-
-
-def finish_upgrade(cluster: Cluster, options: argparse.Namespace) -> None:
-    upgrade.finish_store(cluster.store_url(), upgrade.postponed_by(options))
 
 
 def tell(text):
@@ -309,7 +302,6 @@ def restart(options):
     left = outdated(cluster)
     if left and cluster.differences():
         return fail(left[0])
-    finish_upgrade(cluster, options)
     for risk in left:
         print(risk)
     return 0

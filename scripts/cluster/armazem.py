@@ -57,8 +57,7 @@ class Process(Component):
         if self.verb == "serve":
             # For the console, which shows all processes.
             of_api = {"peers": ",".join(self.peers()), "balancer_stats": f"http://{LOOPBACK}:{ports.of('haproxy-stats')}/"}
-            if not redundancy.predates_checks([binary()]):
-                of_api |= redundancy_checks.failover_settings(self.settings)
+            of_api |= redundancy_checks.failover_settings(self.settings)
             if socket := self.socket():
                 of_api["socket"] = socket
             if self.settings.choices.queue_when:
@@ -153,4 +152,3 @@ class Migrate:
         if done.returncode:
             tail = "\n".join(self.log.read_text(errors="replace").splitlines()[-10:])
             raise RuntimeError(f"armazem migrate failed with exit code {done.returncode}:\n{tail}")
-        redundancy_checks.add_monitor(self.settings)

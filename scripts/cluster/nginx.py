@@ -23,8 +23,6 @@ SHUTDOWN_SECONDS = 45
 RELOAD_SECONDS = 15
 # Extra time for the old workers to end.
 RELOAD_SPARE_SECONDS = 15
-# Time for a worker to end after SIGTERM.
-TERMINATION_SECONDS = 5
 
 
 def listens_at(path):
@@ -102,21 +100,12 @@ class Nginx(Component):
         if not ports:
             return
 
-        def await_end(seconds):
-            until(lambda: not self.workers() & before, seconds, "the end of requests that began before the reload")
-
+        seconds = self.shutdown_seconds + RELOAD_SPARE_SECONDS
         try:
-            await_end(self.shutdown_seconds + RELOAD_SPARE_SECONDS)
-        except TimedOut:
-            # An older version started them without 'worker_shutdown_timeout'.
-            for worker in self.workers() & before:
-                with contextlib.suppress(ProcessLookupError):
-                    os.kill(worker, signal.SIGTERM)
-            try:
-                await_end(TERMINATION_SECONDS)
-            except TimedOut as late:
-                self._reload(())
-                raise ComponentFailed(self, f"reload: {late}") from None
+            until(lambda: not self.workers() & before, seconds, "the end of requests that began before the reload")
+        except TimedOut as late:
+            self._reload(())
+            raise ComponentFailed(self, f"reload: {late}") from None
 
     def _reload(self, down):
         """Returns the old workers once new ones exist."""

@@ -20,6 +20,7 @@ from cluster.settings_file import Entry
 
 Values = dict[str, str]
 PASSWORD_FILE = "redis-password-file"
+CHANGELOG_HINT = "If an earlier release had it, CHANGELOG.md says what to use now."
 
 # NGINX and HAProxy apply them. The APIs also count the connections of each Redis client's address.
 OF_FRONT = ("listen", "tls-certificate", "tls-key", "without-keys", "connections-per-address")
@@ -28,20 +29,20 @@ OF_MIGRATE = ("queue-partitions", "retention")
 OF_BOTH = (
     *OF_MIGRATE,
     *"cache-ttl cache-timeout store-connections threads store-timeout purge-interval".split(),
-    *"max-connections clock-trusted-after log-level log-format".split(),
+    *"redis-store-timeout max-connections clock-trusted-after log-level log-format".split(),
 )
 OF_WORKERS = (*OF_BOTH, "lanes")
 OF_APIS = (
     *OF_BOTH,
     *"keys peer-key value-max redis-allow-flush slow-log cors-origins rate-per-address rate-per-key".split(),
     *"bad-keys-per-minute queue-in-flight queue-wait confirm-timeout session-wait script-time".split(),
+    "script-time-between-commands",
     "failover-wait",
     "memory-budget",
-    *"inflight-bytes answer-bytes watch-heartbeat connections-per-address store-confirm-reads page-size".split(),
+    *"watch-heartbeat connections-per-address store-confirm-reads page-size".split(),
     "redis-pop-at-most-once",
     "redis-outage-as-restart",
     "redis-proxy-hand-over",
-    "redis-quick-info",
     "length-metrics",
     PASSWORD_FILE,
 )
@@ -72,7 +73,6 @@ FLAGS = (
     "redis-pop-at-most-once",
     "redis-outage-as-restart",
     "redis-proxy-hand-over",
-    "redis-quick-info",
 )
 OPTIONS = ("listen", "keys", PASSWORD_FILE, "without-keys", "tls-certificate", "tls-key", "value-max", *archive.NAMES)
 
@@ -114,7 +114,10 @@ def checked(name: str, value: str, folder: Path) -> str:
     if name in OWN_OPTIONS:
         raise ValueError(f"'{name}' would have no effect here; the start has its own options (--help).")
     if name not in ACCEPTED:
-        raise ValueError(f"there is no setting '{name}'.{settings_file.suggestion(name, [*ACCEPTED, *OWN_OPTIONS])}")
+        hint = f"{settings_file.suggestion(name, [*ACCEPTED, *OWN_OPTIONS])} {CHANGELOG_HINT}"
+        raise ValueError(f"there is no setting '{name}'.{hint}")
+    if value == "auto" and name in (*FLAGS, "connections-per-address", archive.KEEP):
+        return "none"
     if name in FLAGS and value not in ("true", "false"):
         raise ValueError(f"{name}: '{value}' is neither true nor false.")
     if name == archive.ARCHIVE:
@@ -154,6 +157,17 @@ def of_entries(entries: Iterable[Entry]) -> Values:
 
 def in_force(values: Values) -> Values:
     return {name: value for name, value in values.items() if value != "none"}
+
+
+def migrated(remembered: Mapping[str, str], *others: str) -> Values:
+    """Returns the settings that an earlier release has saved, without those that this one no longer has.
+
+    `others` are further names that the caller saves among them.
+    """
+    values = {name: value for name, value in remembered.items() if name in (*KNOWN, *others)}
+    if values.get("memory-budget") == "fit":
+        del values["memory-budget"]
+    return values
 
 
 def chosen(config: str, options: Values) -> Values:

@@ -82,19 +82,6 @@ def ask_doctor(
     return risks
 
 
-def predates_checks(armazem: Sequence[str], environment: Mapping[str, str] | None = None) -> bool:
-    """True for a release before 0.3.0. It refuses the settings of these checks, and may run after a downgrade."""
-    done = subprocess.run(
-        [*armazem, "settings"],
-        env=environment or base_environment(),
-        stdin=subprocess.DEVNULL,
-        capture_output=True,
-        timeout=DOCTOR_SECONDS,
-        check=False,
-    )
-    return b"max-connections" in done.stdout and b"queue-management" not in done.stdout
-
-
 def of_components(health: Mapping[str, bool]) -> list[Risk]:
     """`health` says for each component, such as "api-2", whether it is healthy."""
     risks = []

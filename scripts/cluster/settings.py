@@ -114,6 +114,7 @@ class Settings(DataDirectory):
             raise ValueError(f"{cls.file_of(data)} is damaged ({error}); correct it, or bring back a copy.") from None
         if choices.sql == "postgres":  # the name of 'single' before there was 'patroni'
             choices.sql = "single"
+        choices.values = operator_settings.migrated(choices.values)
         return cls(data, choices)
 
     @classmethod

@@ -13,7 +13,7 @@ import time
 from pathlib import Path
 
 from arguments import Parser, add_spelling, host_names, one_server_as, or_none, path
-from cluster import copies, dumps, operator_settings, output, upgrade
+from cluster import copies, dumps, operator_settings, output
 from cluster.archive import options as archive_options
 from cluster.archive import restoring, times
 from cluster.archive import state as archive_state
@@ -65,10 +65,9 @@ def parse(arguments):
                "  ./stop.sh --docker                        stops it; --wipe also deletes the data\n"
                "docs/cluster/containers.md has the details.")
     start.add_argument("--data", **data)
-    store = start.add_argument("--store", choices=sorted(STORES), type=one_server_as("postgres"),
-                               help="the SQL store: CockroachDB on three nodes (the default), PostgreSQL on three nodes (patroni),\n"
-                                    "or one PostgreSQL server (postgres, or single). Chosen at the first start")
-    add_spelling(start, store, "--sql")
+    start.add_argument("--store", choices=sorted(STORES), type=one_server_as("postgres"),
+                       help="the SQL store: CockroachDB on three nodes (the default), PostgreSQL on three nodes (patroni),\n"
+                            "or one PostgreSQL server (postgres, or single). Chosen at the first start")
     apis = start.add_argument("--api", dest="apis", type=count, metavar="N", help="API containers (default 3)")
     add_spelling(start, apis, "--apis")
     start.add_argument("--workers", type=count, metavar="N", help="worker containers (default 3)")
@@ -82,7 +81,6 @@ def parse(arguments):
     start.add_argument("--cockroach-console", type=port, metavar="N", help="port of CockroachDB's console (default 8080)")
     start.add_argument("--images", metavar="FILE", help="other images than those of deploy/images.env")
     start.add_argument("--image", metavar="NAME", help="an existing image of Armazém (default: build one)")
-    upgrade.add_option(start)
     operator_settings.add_options(start)
     times.add_option(start, "go back to this time of the archive, or with --backup only write its state to the file")
     other = start.add_mutually_exclusive_group()
@@ -303,12 +301,6 @@ def check(deployment, composer):
         raise diagnosis.StartFailed(f"{failed.tiers[0]}: {failed}", found) from None
 
 
-def finish_upgrade(deployment: Deployment, options: argparse.Namespace) -> None:
-    mounts = {deployment.data / "config/migrate": "/etc/armazem", deployment.data / "cockroach/ca": "/etc/cockroach"}
-    armazem = [*tools.command(deployment, "ARMAZEM_IMAGE", mounts=mounts), "armazem"]
-    upgrade.finish([*armazem, "migrate", "--config", "/etc/armazem/armazem.toml"], os.environ, upgrade.postponed_by(options))
-
-
 def explain(failed, deployment, options):
     """The part that failed, the end of its log, and what to do."""
     choices = deployment.choices
@@ -435,9 +427,8 @@ def start_checked(deployment, before, composer, options, past):
         if dump:
             dumps.check(backup.Store(deployment), dump)
         build_server_image(deployment, options.image)
-        has_checks = status.has_checks(deployment)
-        outdated.note(deployment, composer.containers(), has_checks)
-        render.render(deployment, has_checks)
+        outdated.note(deployment, composer.containers())
+        render.render(deployment)
         write_private(deployment.data / "compose.env", "".join(f"{name}={value}\n" for name, value in sorted(deployment.variables().items())))
         if dump:
             restore(deployment, composer, dump, past)
@@ -447,10 +438,9 @@ def start_checked(deployment, before, composer, options, past):
         check(deployment, composer)
     except diagnosis.StartFailed as failed:
         return explain(failed, deployment, options)
-    finish_upgrade(deployment, options)
     welcome(deployment)
     archive_state.print_after_start(archive.running_store(deployment), deployment.choices.values)
-    for risk in outdated.risks(deployment, composer.containers(), has_checks) + status.dead_letters(deployment):
+    for risk in outdated.risks(deployment, composer.containers()) + status.dead_letters(deployment):
         print(risk)
     return 0
 

@@ -15,6 +15,7 @@ import subprocess
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
+from cluster import operator_settings
 from cluster.archive import options as archive_options
 from cluster.broker_disks import BrokerDisks, Disk
 from cluster.front import Front, bracketed
@@ -73,9 +74,11 @@ class Deployment(DataDirectory):
     def load(cls, data):
         """None if nothing was ever started there."""
         try:
-            return cls(data, Choices(**json.loads(cls.file_of(data).read_text())))
+            choices = Choices(**json.loads(cls.file_of(data).read_text()))
         except FileNotFoundError:
             return None
+        choices.values = operator_settings.migrated(choices.values)
+        return cls(data, choices)
 
     @classmethod
     def make(cls, data, options=None, **given):

@@ -36,11 +36,11 @@ class Draft(Deployment):
         return str(self.deployment.secret(name))
 
 
-def of_files(deployment: Deployment, has_checks: bool) -> Differences:
+def of_files(deployment: Deployment) -> Differences:
     """Compares the files on disk, for each service and for Compose."""
     with tempfile.TemporaryDirectory() as folder:
         draft = Draft(deployment, Path(folder))
-        render.render(draft, has_checks)
+        render.render(draft)
 
         def wanted(service: str) -> dict[Path, str]:
             return {
@@ -68,16 +68,16 @@ def of_runs(deployment: Deployment, containers: list[Container], files: Differen
     }
 
 
-def note(deployment: Deployment, containers: list[Container], has_checks: bool) -> None:
+def note(deployment: Deployment, containers: list[Container]) -> None:
     """Call it before the files are written."""
     if containers:
-        runs = of_runs(deployment, containers, of_files(deployment, has_checks))
+        runs = of_runs(deployment, containers, of_files(deployment))
         write_private(deployment.data / NOTES, json.dumps(runs))
 
 
-def risks(deployment: Deployment, containers: list[Container], has_checks: bool) -> list[redundancy.Risk]:
+def risks(deployment: Deployment, containers: list[Container]) -> list[redundancy.Risk]:
     def compare() -> Differences:
-        files = of_files(deployment, has_checks)
+        files = of_files(deployment)
         runs = of_runs(deployment, containers, files) | {"compose": files["compose"]}
         return {run.partition(" ")[0]: what for run, what in sorted(runs.items()) if what}
 

@@ -48,9 +48,8 @@ PLAIN_HEALTH = """  server {
 """
 
 
-def render(deployment, has_checks=True):
-    """has_checks: the program knows the settings of 'doctor --redundancy'."""
-    _armazem(deployment, has_checks)
+def render(deployment):
+    _armazem(deployment)
     _nginx(deployment)
     _haproxy(deployment)
     for name in REDIS:
@@ -108,7 +107,7 @@ def _failover_settings(deployment):
     return settings
 
 
-def _armazem(deployment, has_checks):
+def _armazem(deployment):
     deployment.directory("cockroach/ca")
     hosts = ",".join(f"{address}:6379" for address in _redis_addresses(deployment))
     cache = f"redis://armazem:{deployment.secret('redis-armazem')}@{hosts}"
@@ -119,8 +118,7 @@ def _armazem(deployment, has_checks):
     own = dict(common, drain=DRAIN, peers=PEERS, trusted_proxies=f"{deployment.choices.net}.0/25,{balancer(deployment)}")
     if deployment.choices.store == "cockroach":
         own["value_max"] = "1MiB"  # CockroachDB advises no more.
-    if has_checks:
-        own |= _failover_settings(deployment)
+    own |= _failover_settings(deployment)
     values, share = deployment.choices.values, operator_settings.share
     write_config(_config(deployment, "api") / "armazem.toml", **(own | share(values, operator_settings.OF_APIS) | _keys(deployment)))
     write_config(_config(deployment, "worker") / "armazem.toml", **(common | share(values, operator_settings.OF_WORKERS)))

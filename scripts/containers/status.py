@@ -15,16 +15,8 @@ from containers.diagnosis import Container
 from containers.layout import ONE_SHOTS, Deployment
 
 
-def has_checks(deployment: Deployment) -> bool:
-    """False if --image names a release that would refuse the settings of the checks."""
-    armazem = [*tools.command(deployment, "ARMAZEM_IMAGE", connects=False), "armazem"]
-    return not redundancy.predates_checks(armazem, os.environ)
-
-
 def ask_doctor(deployment: Deployment) -> list[redundancy.Risk]:
     """With the settings of the APIs, but in its own container, because no API may be running."""
-    if not has_checks(deployment):
-        return [redundancy_checks.OLD_PROGRAM]
     mounts = {deployment.data / "config/api": "/etc/armazem", deployment.data / "cockroach/ca": "/etc/cockroach"}
     armazem = [*tools.command(deployment, "ARMAZEM_IMAGE", mounts=mounts), "armazem"]
     single = deployment.choices.store == "postgres"
@@ -75,7 +67,7 @@ def print_status(deployment: Deployment) -> int:
     print_conditions(deployment.choices.store)
     health = {name: not problem for name, problem in problems.items()}
     nodes = {name: node for name, node in backup.nodes_of(deployment).items() if health.get(name)}
-    of_configuration = outdated.risks(deployment, containers, has_checks(deployment))
+    of_configuration = outdated.risks(deployment, containers)
     of_configuration += redundancy.of_redis_port(deployment.choices.redis_port, deployment.choices.values)
 
     def risks() -> list[redundancy.Risk]:

@@ -1,7 +1,6 @@
 // Linked in place of the adapters for Redis, RabbitMQ and PostgreSQL when their drivers are left out. `check_drivers`
 // refuses their settings first, so the rest of the program is the same in both builds.
 #include "adapters/postgres/examination.h"
-#include "adapters/postgres/upgrade.h"
 #include "adapters/rabbitmq/examination.h"
 #include "adapters/rabbitmq/rabbitmq_queue.h"
 #include "adapters/redis/examination.h"
@@ -40,9 +39,6 @@ Result<Findings> examine_postgres_standbys(const PostgresOptions&, bool, std::ch
                                            const std::stop_token&) {
   return without_drivers("PostgreSQL");
 }
-
-Result<bool> is_upgrade_finished(const PostgresOptions&) { return without_drivers("PostgreSQL"); }
-Result<UpgradeEnd> finish_upgrade(const PostgresOptions&) { return without_drivers("PostgreSQL"); }
 
 Result<BrokerLogin> rabbitmq_login(const RabbitmqOptions&) { return without_drivers("RabbitMQ"); }
 

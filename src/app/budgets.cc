@@ -40,7 +40,7 @@ std::string memory_as_text(const Settings& settings) {
        "pages of large collections that were written lately (grows with --block-cache)"},
       {4 * settings.group_commit.transaction_bytes_max,
        "values that a batch of transactions reads and writes (grows with --value-max)"},
-      {budget_bytes, "requests, running commands and answers (--memory-budget, --inflight-bytes, --answer-bytes)"},
+      {budget_bytes, "requests, running commands and answers (--memory-budget)"},
       {std::max(budget_bytes / 24 * 5, std::size_t{8} << 20), "one pipeline whose client does not read yet"},
       {ListerOptions().pages_max * page, "pages of lists (grows with --value-max)"},
       {settings.server.connections_max * connection_bytes_max,

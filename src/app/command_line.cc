@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <filesystem>
+#include <format>
 #include <functional>
 #include <iterator>
 #include <memory>
@@ -15,6 +16,7 @@
 #include "app/machine_sizes.h"
 #include "app/redis_server_settings.h"
 #include "app/restore_point.h"
+#include "app/settings_groups.h"
 #include "cli/command.h"
 #include "cli/config_file.h"
 #include "cli/help_pages.h"
@@ -99,14 +101,16 @@ std::vector<FlagSpec> setting_flags(Command command, Texts& given) {
   std::vector<FlagSpec> flags{{"--config", "file",
                                "Configuration file (TOML) with lines like: port = \"9000\" [none; ARMAZEM_CONFIG]",
                                keep("config")}};
-  for (const Setting& setting : all_settings()) {
-    if ((setting.commands & bit_of(command == Command::doctor ? Command::serve : command)) == 0) continue;
-    const bool of_worker = command == Command::worker && setting.name == "port";
-    flags.push_back({"--" + std::string(setting.name), std::string(setting.kind == "flag" ? "" : setting.kind),
-                     std::string(setting.meaning) + " [" +
-                         std::string(of_worker ? worker_port : setting.default_value) + "; " +
-                         environment_name(setting.name) + "]",
-                     keep(setting.name)});
+  for (const auto& [heading, setting] : settings_by_group()) {
+    if ((setting->commands & bit_of(command == Command::doctor ? Command::serve : command)) == 0) continue;
+    const bool of_worker = command == Command::worker && setting->name == "port";
+    flags.push_back(
+        {.name = "--" + std::string(setting->name),
+         .value = std::string(setting->kind == "flag" ? "" : setting->kind),
+         .about = std::format("{} [{}; {}]", setting->meaning, of_worker ? worker_port : setting->default_value,
+                              environment_name(setting->name)),
+         .take = keep(setting->name),
+         .group = std::string(heading)});
   }
   return flags;
 }
@@ -231,10 +235,7 @@ CommandSpec describe_program(Invocation& invocation, Texts& given, std::string& 
       {command(Command::serve, "serve", "Serve the REST API until SIGTERM or SIGINT."),
        {"redis-server", "Serve in place of Redis, with its flags, its redis.conf and its data files."},
        command(Command::worker, "worker", "Apply the writes in the queue until SIGTERM or SIGINT."),
-       command(Command::migrate, "migrate", "Create or upgrade the tables of --store and the queues of --queue.",
-               {{"--finish", "",
-                 "Finish an upgrade, when no older server or worker is left. Older releases then refuse the database.",
-                 into(invocation.finish)}}),
+       command(Command::migrate, "migrate", "Create or upgrade the tables of --store and the queues of --queue."),
        doctor,
        command(Command::health, "health",
                "Ask the server or worker at --listen and --port if it is ready; exit code 0 or 1."),
@@ -295,7 +296,8 @@ Result<Texts> read_file(const std::string& path) {
       return fail(ErrorCode::invalid_argument, std::string(path)
                                                    .append(": unknown setting '")
                                                    .append(name)
-                                                   .append("'; 'armazem settings' lists the known ones")
+                                                   .append("'; 'armazem settings' lists the known ones. ")
+                                                   .append(changelog_hint)
                                                    .append(resp::advice_for_redis_setting(name)));
     }
     Result<std::string> text = flag_text(*setting, value);
@@ -324,6 +326,10 @@ Result<void> read_settings(Invocation& invocation, Texts texts, char** environme
     Result<Texts> file = read_file(path->second);
     if (!file) return fail(file.error().code, io::without_password(file.error().message, path->second));
     texts.merge(*file);
+  }
+  for (const Setting& setting : all_settings()) {
+    const auto given = texts.find(setting.name);
+    if (given != texts.end() && asks_for_default(setting, given->second)) texts.erase(given);
   }
   if (command == Command::worker) texts.emplace("port", worker_port);
   Settings& settings = invocation.settings;
@@ -415,6 +421,7 @@ std::variant<Invocation, ExitRequest> parse_command_line(int argc, char** argv, 
     bool manual = false;
     const CommandSpec program = describe_program(invocation, flags, script, manual);
     if (auto exit = cli::parse(program, version, argc, argv)) {
+      if (exit->err.starts_with("Unexpected argument '--")) exit->err.append(changelog_hint).append(".\n");
       std::string advice = resp::advice_for_redis_arguments({argv + 1, argv + argc});
       if (exit->code != 0 && !advice.empty()) exit->err = std::move(advice);
       return *std::move(exit);

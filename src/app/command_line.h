@@ -22,7 +22,6 @@ struct Invocation {
   std::vector<std::string> warnings;  // about the environment
   bool markdown = false;  // of print_settings
   bool memory = false;    // of print_settings: print the memory that a server may use
-  bool finish = false;    // of migrate
   DeadLettersRequest dead_letters;
   DoctorRequest doctor;
   KeysRequest keys;

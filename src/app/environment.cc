@@ -61,8 +61,8 @@ Result<void> check_client_variable(const std::string& name, std::string_view val
 Result<void> check_unknown_variable(const std::string& name, Command command, std::vector<std::string>& warnings) {
   std::string about = "unknown environment variable " + name;
   if (command != Command::client && command != Command::bench) {
-    about += "; 'armazem settings' lists those of servers, and 'armazem get --help' those of clients";
-    return fail(ErrorCode::invalid_argument, about);
+    about += "; 'armazem settings' lists those of servers, and 'armazem get --help' those of clients. ";
+    return fail(ErrorCode::invalid_argument, about.append(changelog_hint));
   }
   const std::string meant = meant_for_clients(name);
   if (!meant.empty()) return fail(ErrorCode::invalid_argument, about + ". Did you mean " + meant + "?");

@@ -1,4 +1,4 @@
-// The values of settings that are left at 0 or auto. They follow the machine or the container.
+// The values of settings that are left at auto. They follow the machine or the container.
 #pragma once
 
 #include <cstddef>

@@ -163,7 +163,6 @@ struct ServerNode {
                  .waiters = &waiter_counts,
                  .clock = &runtime.clock,
                  .value_bytes_max = settings.value_bytes_max,
-                 .listed_collection_bytes_max = settings.listed_collection_bytes_max,
                  .store_timeout = settings.store_timeout,
                  .mark_restore_point = restore_marker()},
                 admin_handlers};
@@ -271,7 +270,6 @@ struct ServerNode {
     services.pop_gate = pop_gate;
     services.script_time = settings.script_time;
     services.may_flush_database_0 = settings.redis_allow_flush;
-    services.has_quick_info = settings.redis_quick_info;
     services.mark_restore_point = restore_marker();
     return services;
   }
@@ -286,9 +284,7 @@ struct ServerNode {
             same.idle_timeout,
             same.write_timeout,
             connections.places.client_max(),
-            settings.redis_proxy_hand_over,
-            same.body_step_bytes,
-            same.write_step_bytes};
+            settings.redis_proxy_hand_over};
   }
 
   Result<void> listen_for_redis() {

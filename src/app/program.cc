@@ -210,7 +210,7 @@ int run_command(int argc, char** argv) {
   switch (invocation.command) {
     case Command::serve: return run(settings, settings.as_redis ? serve_as_redis : serve);
     case Command::worker: return run(settings, work);
-    case Command::migrate: return exit_code_of(migrate(settings, invocation.finish));
+    case Command::migrate: return exit_code_of(migrate(settings));
     case Command::doctor: return run_doctor(settings, invocation.doctor, std::cout);
     case Command::backup: return exit_code_of(back_up_data(settings, invocation.backup_to));
     case Command::restore: return exit_code_of(restore_data(settings, invocation.restore_to, invocation.restore_at));

@@ -4,7 +4,6 @@
 #include <cstring>
 #include <filesystem>
 #include <fstream>
-#include <sstream>
 
 #include "access/password.h"
 #include "io/saved_text.h"
@@ -27,14 +26,8 @@ bool is_given(const SettingTexts& texts, const std::string& name) {
   return texts.contains(name) && texts.at(name) != "none" && texts.at(name) != "false";
 }
 
-// Only a clear yes opens the port. 0.5.0 took any other text for one, so the usual words stay.
 bool may_serve_everybody(const SettingTexts& texts) {
-  std::string text = texts.contains("without-keys") ? io::lower_case(texts.at("without-keys")) : "";
-  // Docker passes on the quotes, blanks and comments of an env file, so the first word counts.
-  std::erase_if(text, [](char c) { return c == '"' || c == '\''; });
-  std::string word;
-  std::istringstream(text) >> word;
-  return word == "true" || word == "t" || word == "yes" || word == "y" || word == "on" || word == "1";
+  return texts.contains("without-keys") && texts.at("without-keys") != "false";
 }
 
 // Bitnami's images read these files unasked, and any of them may restrict access.
@@ -167,6 +160,10 @@ Result<void> add_redis_server_settings(std::span<char*> arguments, char** enviro
   if (texts.contains("store") && texts.at("store") != "rocksdb") {
     return fail(ErrorCode::invalid_argument,
                 "redis-server has only the embedded store; use 'armazem serve' with --store");
+  }
+  // `choose_listeners` acts on it, and may replace it, before the table of settings checks it.
+  if (may_serve_everybody(texts) && texts.at("without-keys") != "true") {
+    return fail(ErrorCode::invalid_argument, "ARMAZEM_WITHOUT_KEYS must be true or false");
   }
   texts.merge(redis->settings);
   texts.insert({{"data", redis->files.folder / "armazem"},

@@ -1,6 +1,7 @@
 #include "app/settings.h"
 
 #include <algorithm>
+#include <array>
 #include <initializer_list>
 #include <ranges>
 #include <sstream>
@@ -8,7 +9,6 @@
 
 #include "access/addresses.h"
 #include "adapters/bucket/s3_options.h"
-#include "app/machine_sizes.h"
 #include "core/text.h"
 #include "core/units.h"
 #include "io/passwords.h"
@@ -55,15 +55,9 @@ Result<void> put_size(std::size_t& to, std::string_view value, std::size_t least
   return wrong(value, "is out of range; from " + std::to_string(least) + " to " + std::to_string(most) + " bytes");
 }
 
-Result<void> put_block_cache(std::size_t& to, std::string_view value) {
-  if (value != "0") return put_size(to, value, std::size_t{8} << 20, std::size_t{1} << 40);
-  to = automatic_block_cache();
-  return {};
-}
-
-Result<void> put_write_buffer(std::size_t& to, std::string_view value) {
-  to = 0;
-  return value == "0" ? Result<void>() : put_size(to, value, std::size_t{1} << 20, std::size_t{1} << 40);
+// 0 means the same as auto.
+Result<void> put_store_memory(std::size_t& to, std::string_view value, std::size_t least) {
+  return value == "0" ? Result<void>() : put_size(to, value, least, std::size_t{1} << 40);
 }
 
 template <class T>
@@ -223,35 +217,11 @@ Result<void> put_redis_port(Settings& settings, std::string_view text) {
   return text.empty() || text == "none" ? Result<void>() : put_number(settings.redis_port.emplace(), text, 0, 65535);
 }
 
-Result<void> put_script_time(Settings& settings, std::string_view value) {
+Result<void> put_script_time(Milliseconds& to, std::string_view value) {
   constexpr std::chrono::hours most{1};
-  Result<void> done = put_timeout(settings.script_time.total, value);
-  settings.script_time.without_command = settings.script_time.total;
-  if (!done || settings.script_time.total <= most) return done;
+  Result<void> done = put_timeout(to, value);
+  if (!done || to <= most) return done;
   return wrong(value, "is too long; at most " + std::to_string(most.count()) + "h");
-}
-
-Result<void> put_store_timeout(Settings& settings, std::string_view value) {
-  Result<void> done = put_timeout(settings.store_timeout, value);
-  settings.redis_store_timeout = settings.store_timeout;
-  return done;
-}
-
-Result<void> put_body_timeout(Settings& settings, std::string_view value) {
-  settings.server.body_step_bytes = Pace::no_step;
-  return put_timeout(settings.server.body_timeout, value);
-}
-
-Result<void> put_send_timeout(Settings& settings, std::string_view value) {
-  settings.server.write_step_bytes = Pace::no_step;
-  return put_timeout(settings.server.write_timeout, value);
-}
-
-// By default, a list of keys does not read 64 MiB of each long queue.
-Result<void> put_value_max(Settings& settings, std::string_view value) {
-  Result<void> done = put_size(settings.value_bytes_max, value, 1, limits::value_bytes_max);
-  settings.listed_collection_bytes_max = settings.value_bytes_max;
-  return done;
 }
 
 #define PUT [](Settings & s, std::string_view v) -> Result<void>
@@ -271,9 +241,6 @@ constexpr Setting table[] = {
      "counts as an API key with all permissions, also over HTTP, and is read at the start."},
     {"redis-allow-flush", "false", "flag", for_serve, PUT { return put_flag(s.redis_allow_flush, v); },
      "Let FLUSHDB and FLUSHALL delete all of database 0, which is also the store of HTTP."},
-    {"redis-quick-info", "false", "flag", for_serve, PUT { return put_flag(s.redis_quick_info, v); },
-     "Let a plain INFO read 3 MiB of a database instead of 32 MiB, and count the rest in the background. End the first "
-     "page of SCAN at 4 MiB of values."},
     {"redis-pop-at-most-once", "false", "flag", for_serve, PUT { return put_flag(s.redis_pop_at_most_once, v); },
      "Do not keep the element of a blocking pop until its client has it. As in Redis, a crash can then lose a job, but "
      "never delivers one twice."},
@@ -283,9 +250,12 @@ constexpr Setting table[] = {
     {"redis-outage-as-restart", "false", "flag", for_serve, PUT { return put_flag(s.redis_outage_as_restart, v); },
      "When the store stays down beyond --store-timeout, act like a Redis that restarts: answer LOADING instead of "
      "TRYAGAIN, and close the connection if an outcome is unknown. Celery's workers then outlive an outage of any length."},
-    {"script-time", "auto", "duration", for_serve, put_script_time,
-     "Processor time for one Lua script, or for all scripts of one EXEC; from 10ms to 1h. auto: 60s, but only 2s between "
-     "two of its commands. Other writes wait while a script runs."},
+    {"script-time", "60s", "duration", for_serve, PUT { return put_script_time(s.script_time.total, v); },
+     "Processor time for one Lua script, or for all scripts of one EXEC; from 10ms to 1h. Other writes wait while a "
+     "script runs."},
+    {"script-time-between-commands", "2s", "duration", for_serve,
+     PUT { return put_script_time(s.script_time.without_command, v); },
+     "Processor time that a script may use between two of its commands, within `--script-time`."},
     {"socket", "none", "path", for_serve, PUT { return put_text(s.server.socket_path, v); },
      "Also listen on this Unix socket, such as /run/armazem/api.sock: it costs a proxy on the same machine less than a "
      "port. Connections count as ones from 127.0.0.1, and need https if the port does. Every user who can reach the "
@@ -390,23 +360,25 @@ constexpr Setting table[] = {
      "File with the lines `AWS_ACCESS_KEY_ID=…` and `AWS_SECRET_ACCESS_KEY=…`. Without it, they come from the environment."},
     {"archive-every", "1s", "duration", for_serve, put_archive_every,
      "How often changes are sent to the archive; at most 30s. A lost disk costs about this much of the writes."},
-    {"archive-keep", "7d", "duration", for_serve, PUT { return put_duration(s.archive.keep, v, Milliseconds(1000)); },
-     "How far back the archive can be restored. Only the time in which a server runs counts. "
-     "If it is not given, a longer time that the archive remembers stays in force."},
+    {"archive-keep", "auto", "duration", for_serve, PUT { return put_duration(s.archive.keep, v, Milliseconds(1000)); },
+     "How far back the archive can be restored. Only the time in which a server runs counts. auto: 7d, or a longer "
+     "time that the archive remembers."},
     {"restore-if-empty", "false", "flag", for_serve, PUT { return put_flag(s.restores_if_empty, v); },
      "If the data directory is empty and the archive is not, restore its newest state and continue it."},
-    {"threads", "0", "number", for_both, PUT { return put_number(s.server.threads, v, 0, 256); },
-     "I/O threads; 0: one per available core, within the CPU quota. With 0 and the embedded store, Redis clients on the same machine use all "
-     "but one of them."},
-    {"value-max", "auto", "size", for_serve, put_value_max,
-     "Largest value. auto: 64MiB, or less if `--memory-budget` is below 1536MiB. Values above 1 MiB do not fit into the queue and are written directly to the store."},
+    {"threads", "auto", "number", for_both, PUT { return put_number(s.threads, v, 0, 256); },
+     "I/O threads. auto: one per available core, within the CPU quota. With at least that many and the embedded store, "
+     "Redis clients on the same machine use all but one of them."},
+    {"value-max", "auto", "size", for_serve, PUT { return put_size(s.value_bytes_max, v, 1, limits::value_bytes_max); },
+     "Largest value. auto: 64MiB, or less if `--memory-budget` is below 1536MiB. Values above 1 MiB do not fit into "
+     "the queue and are written directly to the store."},
     {"page-size", "1900", "size", for_serve,
      PUT { return put_size(s.group_commit.page_bytes, v, limits::page_bytes_min, limits::page_bytes_max); },
      "Size at which a page of a large collection is split. The sizes up to which a collection stays one record change in "
      "proportion. It can be changed at any time."},
-    {"block-cache", "0", "size", for_serve, PUT { return put_block_cache(s.rocksdb.block_cache_bytes, v); },
-     "Memory for the store's data, index and filter blocks, including write buffers. 0: an eighth of the memory of the "
-     "machine or container, but 256MiB from 1 to 2 GiB, and up to a quarter below that."},
+    {"block-cache", "auto", "size", for_serve,
+     PUT { return put_store_memory(s.block_cache_bytes, v, 8 * MiB); },
+     "Memory for the store's data, index and filter blocks, including write buffers. auto: an eighth of the memory of "
+     "the machine or container, but 256MiB from 1 to 2 GiB, and up to a quarter below that."},
     {"commit-pipeline", "auto", "choice", for_serve,
      PUT {
        using enum CommitPipeline;
@@ -421,49 +393,40 @@ constexpr Setting table[] = {
      "exists or was deleted within --retention. auto: an eighth of --block-cache, besides it."},
     {"check-key-filter", "false", "flag", for_serve, PUT { return put_flag(s.rocksdb.checks_key_filter, v); },
      "For tests: read each key that this filter calls absent, and end the server if it exists."},
-    {"write-buffer", "0", "size", for_serve, PUT { return put_write_buffer(s.rocksdb.write_buffer_bytes, v); },
-     "Memory for writes that are in the log but not yet in a table file. 0: a quarter of `--block-cache`, from 32MiB to "
-     "128MiB, and less in a small container."},
-    {"store-reserve", "128MiB", "size", for_serve, PUT { return put_size(s.rocksdb.reserve_bytes, v, 0, TiB); },
+    {"write-buffer", "auto", "size", for_serve, PUT { return put_store_memory(s.write_buffer_bytes, v, MiB); },
+     "Memory for writes that are in the log but not yet in a table file. auto: a quarter of `--block-cache`, from 32MiB "
+     "to 128MiB, and less in a small container."},
+    {"store-reserve", "auto", "size", for_serve, PUT { return put_size(s.rocksdb.reserve_bytes, v, 0, TiB); },
      "With less free disk space than this, writes that add data get 503 store-full or TRYAGAIN. Workers can "
-     "still drain a queue. With less room than 192MiB, the default is half of the room, and at least 6MiB."},
+     "still drain a queue. auto: 128MiB. With less room than 192MiB, half of the room, and at least 6MiB."},
     {"max-connections", "16384", "number", for_both,
      PUT { return put_number(s.server.connections_max, v, 1, 1'000'000); },
      "Client connections at the same time. Further ones get 503."},
-    {"connections-per-address", "0", "number", for_both,
+    {"connections-per-address", "auto", "number", for_both,
      PUT { return put_number(s.server.connections_per_address_max, v, 0, 1'000'000); },
-     "Connections of one client address (IPv6: its /64). 0: a quarter of `--max-connections`, not counting those that are authenticated or from localhost."},
+     "Connections of one client address (IPv6: its /64). auto: a quarter of `--max-connections`, not counting those "
+     "that are authenticated or from localhost."},
     {"trusted-proxies", "none", "networks", for_both,
      PUT { return put(s.server.trusted_proxies, NetworkList::parse(v)); },
      "Proxies whose X-Forwarded-For header names the client, for all limits per client: `10.0.0.0/8,127.0.0.1`."},
-    {"memory-budget", "auto", "size", for_serve,
-     PUT {
-       s.fits_memory_budget = v == "fit";
-       return s.fits_memory_budget ? Result<void>() : put_size(s.memory.bytes, v, 32 * KiB * KiB, TiB);
-     },
+    {"memory-budget", "auto", "size", for_serve, PUT { return put_size(s.memory.bytes, v, 32 * MiB, TiB); },
      "Memory for the requests, running commands and answers of all clients. One request can have half of it, and three "
-     "quarters if that is free. auto: half of the memory of the machine or container, at least 256MiB, "
-     "but only as far as a small container has it free. fit: only what a container below 1 GiB always holds."},
-    {"inflight-bytes", "none", "size", for_serve,
-     PUT { return put_size(s.memory.inflight_bytes.emplace(), v, KiB, TiB); },
-     "Memory for all requests above 16 KiB, apart from `--memory-budget`. Further requests do not wait, but get 503. When more than half is in use, one client "
-     "gets at most a quarter, or twice `--value-max` for imports. The server uses at least four times `--value-max`."},
-    {"answer-bytes", "none", "size", for_serve, PUT { return put_size(s.memory.answer_bytes.emplace(), v, KiB, TiB); },
-     "Memory for all answers above 16 KiB that clients have not received yet, apart from `--memory-budget`. Further reads get 503. It is divided "
-     "among clients like `--inflight-bytes`."},
+     "quarters if that is free. auto: half of the memory of the machine or container, at least 256MiB. A small "
+     "container gives it only as far as it has it free."},
     {"header-timeout", "10s", "duration", for_serve, PUT { return put_timeout(s.server.header_timeout, v); },
      "Time for the headers of a request from its first byte, and for a TLS handshake. After that the client gets 408."},
-    {"body-timeout", "auto", "duration", for_serve, put_body_timeout,
-     "Time for a whole request body. After that the client gets 408. auto: 30s, and again after each MiB."},
+    {"body-timeout", "30s", "duration", for_serve, PUT { return put_timeout(s.server.body_timeout, v); },
+     "Time for each MiB of a request body. After that the client gets 408."},
     {"idle-timeout", "75s", "duration", for_serve, PUT { return put_timeout(s.server.idle_timeout, v); },
      "How long a connection may stay open without a request."},
-    {"send-timeout", "auto", "duration", for_serve, put_send_timeout,
-     "How long a client may take to receive an answer. auto: 30s, and again after each MiB."},
+    {"send-timeout", "30s", "duration", for_serve, PUT { return put_timeout(s.server.write_timeout, v); },
+     "How long a client may take to receive each MiB of an answer."},
     {"watch-heartbeat", "15s", "duration", for_serve, PUT { return put_timeout(s.changes.heartbeat, v); },
      "How often a watch gets a comment when nothing changes. Choose it shorter than the idle timeout of proxies."},
-    {"store-timeout", "auto", "duration", for_both, put_store_timeout,
-     "How long a request may wait for the store. After that the client gets 503, 504 or an error of the Redis port. "
-     "auto: 10s, but 60s for Redis commands, which wait through a failover."},
+    {"store-timeout", "10s", "duration", for_both, PUT { return put_timeout(s.store_timeout, v); },
+     "How long an HTTP request or a worker may wait for the store. After that the client gets 503 or 504."},
+    {"redis-store-timeout", "60s", "duration", for_both, PUT { return put_timeout(s.redis_store_timeout, v); },
+     "How long a Redis command may wait for the store, as through a failover."},
     {"retention", "24h", "duration", commands(Command::serve, Command::worker, Command::dead_letters),
      PUT { return put_duration(s.purger.retention, v, Milliseconds(1000)); },
      "How long deleted and expired keys are remembered after their last write, so that a delayed copy of an older write cannot restore them. "
@@ -505,6 +468,11 @@ std::string environment_name(std::string_view setting) {
   std::string name = "ARMAZEM_";
   for (const char c : setting) name.push_back(c == '-' ? '_' : static_cast<char>(c >= 'a' && c <= 'z' ? c - 32 : c));
   return name;
+}
+
+bool asks_for_default(const Setting& setting, std::string_view value) {
+  constexpr std::array<std::string_view, 6> kinds{"number", "size", "duration", "rate", "choice", "flag"};
+  return value == "auto" && std::ranges::contains(kinds, setting.kind);
 }
 
 Result<void> apply_setting(const Setting& setting, std::string_view value, Settings& settings) {

@@ -62,14 +62,12 @@ struct Settings {
   std::optional<std::string> password;  // It comes from `password_variable`.
   bool leaves_core_to_local_clients = false;  // See ListenerOptions.
   bool redis_allow_flush = false;
-  bool redis_quick_info = false;
   bool redis_pop_at_most_once = false;
   bool redis_outage_as_restart = false;
   bool redis_proxy_hand_over = false;
   resp::TimeLimits script_time;
   MemoryOptions memory;
   bool is_reserve_given = false;
-  bool fits_memory_budget = false;  // The automatic budget may be smaller than its usual minimum.
   std::vector<MeasuredKey> length_metrics;
   ExpirerOptions expirer;
   PurgeOptions purger;
@@ -83,9 +81,13 @@ struct Settings {
   PostgresOptions postgres;
   RabbitmqOptions rabbitmq;  // without a URL: no queue
 
-  std::size_t value_bytes_max = 0;  // If it is 0, `complete_settings` chooses it.
-  std::size_t listed_collection_bytes_max = limits::value_bytes_default;
-  std::chrono::milliseconds store_timeout{10'000};  // of a request
+  // If one of these is 0, `complete_settings` chooses it.
+  std::size_t threads = 0;
+  std::size_t block_cache_bytes = 0;
+  std::size_t write_buffer_bytes = 0;
+  std::size_t value_bytes_max = 0;
+
+  std::chrono::milliseconds store_timeout{10'000};  // of a request over HTTP
   std::chrono::milliseconds redis_store_timeout{60'000};
   StoreKind store = StoreKind::rocksdb;
   std::string cache_url;  // empty: no cache
@@ -145,6 +147,8 @@ using SettingTexts = std::map<std::string, std::string, std::less<>>;  // by the
 [[nodiscard]] std::span<const Setting> all_settings();
 [[nodiscard]] std::string environment_name(std::string_view setting);  // "block-cache" -> "ARMAZEM_BLOCK_CACHE"
 
+// Returns true if the value is `auto`, and that asks for the default. It does not where it could be a name or a path.
+[[nodiscard]] bool asks_for_default(const Setting& setting, std::string_view value);
 // Parses a value and writes it into `settings`; the error names the setting.
 Result<void> apply_setting(const Setting& setting, std::string_view value, Settings& settings);
 // Sets the options that follow from several settings. Call it when all have been applied.
@@ -156,6 +160,9 @@ void complete_settings(Settings& settings);
 [[nodiscard]] bool is_beyond_loopback(std::string_view address) noexcept;
 // Other machines need an API key, unless the operator has explicitly said otherwise.
 [[nodiscard]] Result<void> check_access_settings(const Settings& settings);
+
+// The error for an unknown setting ends with this.
+inline constexpr std::string_view changelog_hint = "If an earlier release had it, CHANGELOG.md says what to use now";
 
 // The table of docs/reference/configuration.md.
 [[nodiscard]] std::string settings_as_markdown();

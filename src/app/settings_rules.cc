@@ -12,25 +12,30 @@ namespace armazem {
 namespace {
 
 constexpr std::size_t unlimited_bytes = std::size_t{1} << 40;
-// Programs rely on the limits of this budget for one value and one command. Only `fit` goes below it.
+// Programs rely on the limits of this budget for one value and one command.
 constexpr std::size_t usual_budget_bytes_min = std::size_t{256} << 20;
 
-// A pool that has its own setting must not grow for a size of values that nobody has asked for.
 std::size_t default_value_max(const Settings& settings) {
   if (settings.postgres.url.starts_with("cockroachdb://")) return limits::value_bytes_default;
-  const MemoryOptions& memory = settings.memory;
-  const std::size_t pool =
-      std::min(memory.inflight_bytes.value_or(unlimited_bytes), memory.answer_bytes.value_or(unlimited_bytes));
-  return automatic_value_max(std::min(memory.bytes, pool));
+  return automatic_value_max(settings.memory.bytes);
+}
+
+void complete_sizes(Settings& settings) {
+  const auto given_or = [](std::size_t given, std::size_t automatic) { return given > 0 ? given : automatic; };
+  settings.server.threads = given_or(settings.threads, usable_cores());
+  settings.leaves_core_to_local_clients =
+      settings.store == StoreKind::rocksdb && settings.server.threads >= usable_cores();
+  RocksdbOptions& rocksdb = settings.rocksdb;
+  rocksdb.block_cache_bytes = given_or(settings.block_cache_bytes, automatic_block_cache());
+  rocksdb.write_buffer_bytes = given_or(settings.write_buffer_bytes, automatic_write_buffer(rocksdb.block_cache_bytes));
 }
 
 void complete_memory(Settings& settings) {
   MemoryOptions& memory = settings.memory;
-  if (memory.bytes == 0) {
-    memory.bytes =
-        settings.fits_memory_budget ? automatic_memory_budget() : std::max(usable_memory() / 2, usual_budget_bytes_min);
-    if (automatic_memory_budget() < memory.bytes) memory.sure_bytes = automatic_memory_budget();
-  }
+  const std::size_t automatic_bytes = std::max(usable_memory() / 2, usual_budget_bytes_min);
+  if (memory.bytes == 0) memory.bytes = automatic_bytes;
+  if (automatic_memory_budget() < std::min(memory.bytes, automatic_bytes))
+    memory.sure_bytes = automatic_memory_budget();
   if (settings.value_bytes_max == 0) settings.value_bytes_max = default_value_max(settings);
   memory.request_bytes_min = 2 * settings.value_bytes_max;  // Imports and exports have it in base64.
   memory.wait_max = settings.store_timeout + settings.group_commit.large_extra_time;
@@ -79,13 +84,7 @@ Result<void> check_access_settings(const Settings& settings) {
 }
 
 void complete_settings(Settings& settings) {
-  if (settings.server.threads == 0) {
-    settings.server.threads = usable_cores();
-    settings.leaves_core_to_local_clients = settings.store == StoreKind::rocksdb;
-  }
-  if (settings.rocksdb.write_buffer_bytes == 0) {
-    settings.rocksdb.write_buffer_bytes = automatic_write_buffer(settings.rocksdb.block_cache_bytes);
-  }
+  complete_sizes(settings);
   settings.writer.store_timeout = settings.store_timeout;
   settings.group_commit.store_timeout = settings.store_timeout;
   settings.worker.store_timeout = settings.store_timeout;
@@ -93,6 +92,7 @@ void complete_settings(Settings& settings) {
   settings.reader.retention = settings.purger.retention;
   settings.operations.retention = settings.purger.retention;
   settings.worker.retention = settings.purger.retention;
+  settings.script_time.without_command = std::min(settings.script_time.without_command, settings.script_time.total);
   GroupCommitOptions& commit = settings.group_commit;
   // Scripts count processor time. On a busy machine they take longer, and on SQL they run several times.
   commit.large_extra_time = 3 * settings.script_time.total;
@@ -129,10 +129,6 @@ Result<void> check_server_settings(const Settings& settings) {
   }
   if (settings.restores_if_empty && settings.archive_url.empty()) {
     return fail(ErrorCode::invalid_argument, "--restore-if-empty needs --archive");
-  }
-  if (settings.memory.answer_bytes.value_or(unlimited_bytes) < settings.value_bytes_max) {
-    return fail(ErrorCode::invalid_argument,
-                "--answer-bytes is less than --value-max, so the largest values could not be read");
   }
   return {};
 }

@@ -52,8 +52,7 @@ TEST(Settings, NothingRefusesSilentlyAndEveryErrorNamesItsSetting) {
 
 TEST(Settings, TheBlockCacheGrowsWithTheMemory) {
   Settings settings;
-  ASSERT_TRUE(
-      apply_setting(*std::ranges::find(all_settings(), "block-cache", &Setting::name), "0", settings).has_value());
+  complete_settings(settings);
   const auto memory = static_cast<std::size_t>(::sysconf(_SC_PHYS_PAGES) * ::sysconf(_SC_PAGESIZE));
   EXPECT_GE(settings.rocksdb.block_cache_bytes, std::size_t{256} << 20);
   EXPECT_EQ(automatic_write_buffer(std::size_t{256} << 20), std::size_t{64} << 20);
@@ -123,8 +122,7 @@ TEST_F(CommandLineTest, DefaultsServeOnLoopbackWithRocksdb) {
   EXPECT_EQ(settings.server.port, 8000);
   EXPECT_EQ(settings.store, StoreKind::rocksdb);
   EXPECT_EQ(settings.rocksdb.path, "./data");
-  EXPECT_GE(settings.server.threads, 1U) << "0 becomes the usable cores";
-  EXPECT_EQ(settings.listed_collection_bytes_max, limits::value_bytes_default);
+  EXPECT_GE(settings.server.threads, 1U) << "auto becomes the usable cores";
   EXPECT_EQ(settings.purger.retention, std::chrono::hours(24));
   EXPECT_EQ(settings.log_level, log::Level::info);
 }
@@ -132,7 +130,7 @@ TEST_F(CommandLineTest, DefaultsServeOnLoopbackWithRocksdb) {
 TEST_F(CommandLineTest, EveryFlagReachesItsPlace) {
   const Settings settings = serve(words(
       "--listen ::1 --port=0 --store memory --data /d --threads 3 --value-max 2MiB --block-cache 9MiB --write-buffer 8MiB "
-      "--store-reserve 7MiB --max-connections 6 --inflight-bytes 5MiB --header-timeout 4s --body-timeout 3s "
+      "--store-reserve 7MiB --max-connections 6 --memory-budget 50MiB --header-timeout 4s --body-timeout 3s "
       "--idle-timeout 2s --send-timeout 1s --store-timeout 900ms --retention 2h --purge-interval 3m --grace 0ms "
       "--log-level off --log-format json"));
   EXPECT_EQ(settings.server.address, "::1");
@@ -145,7 +143,7 @@ TEST_F(CommandLineTest, EveryFlagReachesItsPlace) {
   EXPECT_EQ(settings.rocksdb.write_buffer_bytes, 8U << 20);
   EXPECT_EQ(settings.rocksdb.reserve_bytes, 7U << 20);
   EXPECT_EQ(settings.server.connections_max, 6U);
-  EXPECT_EQ(settings.memory.inflight_bytes, 5U << 20);
+  EXPECT_EQ(settings.memory.bytes, 50U << 20);
   EXPECT_EQ(settings.server.header_timeout, milliseconds(4000));
   EXPECT_EQ(settings.server.body_timeout, milliseconds(3000));
   EXPECT_EQ(settings.server.idle_timeout, milliseconds(2000));
@@ -156,6 +154,49 @@ TEST_F(CommandLineTest, EveryFlagReachesItsPlace) {
   EXPECT_EQ(settings.grace, milliseconds(0));
   EXPECT_EQ(settings.log_level, log::Level::off);
   EXPECT_EQ(settings.log_format, log::Format::json);
+}
+
+TEST_F(CommandLineTest, AutoAsksForTheDefault) {
+  for (const Setting& setting : all_settings()) {
+    if (!asks_for_default(setting, "auto")) continue;
+    EXPECT_EQ(refused({}, {environment_name(setting.name) + "=auto"}), "(accepted)") << setting.name;
+  }
+  const Settings settings = serve(words("--block-cache auto --grace auto --data auto"), {"ARMAZEM_GRACE=1s"});
+  EXPECT_EQ(settings.rocksdb.block_cache_bytes, automatic_block_cache());
+  EXPECT_EQ(settings.grace, std::chrono::seconds(10));
+  EXPECT_EQ(settings.rocksdb.path, "auto");
+  EXPECT_EQ(std::get<Invocation>(parse(words("worker --port auto --store postgres://h/d --queue amqp://h")))
+                .settings.server.port,
+            8100);
+}
+
+TEST_F(CommandLineTest, ASettingLeavesTheOtherNumbersAlone) {
+  const Settings usual = serve({});
+  const Settings given =
+      serve(words("--store-timeout 10s --script-time 60s --threads " + std::to_string(usable_cores())));
+  EXPECT_EQ(given.redis_store_timeout, std::chrono::seconds(60));
+  EXPECT_EQ(given.script_time.without_command, std::chrono::seconds(2));
+  EXPECT_EQ(given.leaves_core_to_local_clients, usual.leaves_core_to_local_clients);
+  EXPECT_EQ(serve(words("--redis-store-timeout 1s")).store_timeout, usual.store_timeout);
+  EXPECT_EQ(usual.archive.keep, std::chrono::days(7));
+}
+
+TEST_F(CommandLineTest, AnUnknownSettingPointsToTheChangelog) {
+  EXPECT_THAT(refused({"--inflight-bytes", "1MiB"}), HasSubstr("CHANGELOG.md"));
+  EXPECT_THAT(refused({}, {"ARMAZEM_REDIS_QUICK_INFO=true"}), HasSubstr("CHANGELOG.md"));
+  EXPECT_THAT(refused({"--config", file_with("answer-bytes = '1MiB'\n")}), HasSubstr("CHANGELOG.md"));
+}
+
+TEST_F(CommandLineTest, TheHelpHasGroupsAndLeavesRareSettingsToHelpAll) {
+  const std::string brief = std::get<ExitRequest>(parse({"serve", "--help"})).out;
+  EXPECT_THAT(brief, testing::ContainsRegex("Addresses:\n +--listen"));
+  EXPECT_THAT(brief, HasSubstr("--help-all"));
+  EXPECT_THAT(brief, testing::Not(HasSubstr("ARMAZEM_PAGE_SIZE")));
+  const std::string all = std::get<ExitRequest>(parse({"serve", "--help-all"})).out;
+  for (const Setting& setting : all_settings()) {
+    EXPECT_EQ(all.contains(environment_name(setting.name) + "]"), (setting.commands & bit_of(Command::serve)) != 0)
+        << setting.name;
+  }
 }
 
 TEST_F(CommandLineTest, FlagBeforeEnvironmentBeforeFileBeforeDefault) {

@@ -13,7 +13,6 @@
 #include "adapters/bucket/s3_bucket.h"
 #include "adapters/memory/memory_store.h"
 #include "adapters/postgres/postgres_store.h"
-#include "adapters/postgres/upgrade.h"
 #include "adapters/rabbitmq/rabbitmq_queue.h"
 #include "adapters/redis/redis_cache.h"
 #include "adapters/rocksdb/rocksdb_store.h"
@@ -111,21 +110,6 @@ Result<void> migrate_sql(const Settings& settings) {
     if (deadline.expired(time.now())) return fail(ErrorCode::unavailable, health.detail);
     std::this_thread::sleep_for(interval);
   }
-}
-
-Result<void> finish_sql_upgrade(const Settings& settings) {
-  const Result<UpgradeEnd> end = finish_upgrade(settings.postgres);
-  if (!end) return fail(end.error());
-  std::puts(*end == UpgradeEnd::finished_now
-                ? "store: finished the upgrade; releases before 0.3.0 refuse this database from now on"
-                : "store: no upgrade is left to finish");
-  return {};
-}
-
-// Only a reminder, so an error does not fail the command.
-void mention_unfinished_upgrade(const Settings& settings) {
-  if (is_upgrade_finished(settings.postgres).value_or(true)) return;
-  std::puts("store: when all servers and workers run this release, run 'armazem migrate --finish'");
 }
 
 // Only a warning: writes can bypass a missing queue, and during a failover a broker may deny queues that it has.
@@ -245,28 +229,19 @@ Result<void> back_up_data(const Settings& settings, const std::string& to) {
   return {};
 }
 
-Result<void> migrate(const Settings& settings, bool finish) {
-  if (finish && settings.store != StoreKind::sql) {
-    return fail(ErrorCode::invalid_argument,
-                "--finish needs --store postgres://…; a data directory is upgraded when the server starts");
-  }
+Result<void> migrate(const Settings& settings) {
   if (settings.store != StoreKind::sql && !settings.has_queue()) {
     return fail(ErrorCode::invalid_argument, "nothing to migrate: give --store postgres://… or --queue amqp://…");
   }
   if (settings.store == StoreKind::sql) {
     if (auto done = migrate_sql(settings); !done) return fail(std::move(done.error()).with_context("--store"));
     std::puts("store: the tables exist");
-    if (!finish) mention_unfinished_upgrade(settings);
   }
   if (settings.has_queue()) {
     if (auto done = declare_topology(settings.rabbitmq); !done) {
       return fail(std::move(done.error()).with_context("--queue"));
     }
     std::puts("queue: the queues exist");
-  }
-  // It comes last, because it cannot be undone.
-  if (auto done = finish ? finish_sql_upgrade(settings) : Result<void>(); !done) {
-    return fail(std::move(done.error()).with_context("--store"));
   }
   return {};
 }

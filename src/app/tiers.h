@@ -95,7 +95,7 @@ struct Tiers {
 [[nodiscard]] bool has_outbox(const std::string& data);
 
 // For `armazem migrate` and `armazem backup`. Both print their results.
-[[nodiscard]] Result<void> migrate(const Settings& settings, bool finish);
+[[nodiscard]] Result<void> migrate(const Settings& settings);
 [[nodiscard]] Result<void> back_up_data(const Settings& settings, const std::string& to);
 // For `armazem deadletters`.
 [[nodiscard]] Result<std::unique_ptr<DeadLetterBox>> open_dead_letters(const Settings& settings);

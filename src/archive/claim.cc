@@ -8,10 +8,6 @@
 namespace armazem::archive {
 
 Result<Ownership::State> Claim::step() {
-  if (ownership_.state() == Ownership::State::listening && notes_.claim.try_again()) {
-    ownership_.note_failure();  // The silence so far proves nothing, and counts anew.
-    ownership_.note_claim(time_.now());
-  }
   Result<void> done = observe();
   if (done && ownership_.state() == Ownership::State::claiming) {
     done = notes_.claim.write(name_ + std::to_string(++texts_));
@@ -56,7 +52,6 @@ Result<void> ClaimAnswerer::step(const std::function<Role()>& current_role) {
   const bool is_open = !claim->empty() && (*claim != answered_ || is_owner != was_owner_);
   reading.unlock();
   Note& note = is_owner ? notes_.answer : notes_.of_candidate;
-  if (!is_open) note.try_again();
   if (auto written = is_open ? note.write(*claim) : Result<void>(); !written) return written;
   const MutexLock writing(mutex_);
   // The claim that a new owner finds is an old one, or its own.

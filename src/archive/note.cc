@@ -7,7 +7,6 @@
 namespace armazem::archive {
 namespace {
 
-constexpr int overwrites_tried_max = 25;  // A claim is decided in fewer steps.
 constexpr std::string_view list_request = "armazem-write-once";
 constexpr std::uint64_t note_numbers_end = 1'000'000'000'000;
 constexpr std::size_t note_number_digits = 12;
@@ -37,25 +36,8 @@ Result<std::string> Note::read() {
 
 Result<void> Note::write(std::string_view text) {
   const Result<bool> is_written = bucket_.write_note(name_, text);
-  const bool is_refused = is_written && !*is_written;
-  MutexLock lock(mutex_);
-  refused_ = text;
-  tries_left_ = is_refused ? overwrites_tried_max : 0;
-  lock.unlock();
-  if (is_refused) return write_numbered(text);
-  return is_written ? Result<void>() : fail(is_written.error());
-}
-
-bool Note::try_again() {
-  MutexLock reading(mutex_);
-  if (tries_left_ == 0) return false;
-  --tries_left_;
-  const std::string text = refused_;
-  reading.unlock();
-  if (!bucket_.write_note(name_, text).value_or(false)) return false;
-  const MutexLock writing(mutex_);
-  if (refused_ == text) tries_left_ = 0;
-  return true;
+  if (!is_written) return fail(is_written.error());
+  return *is_written ? Result<void>() : write_numbered(text);
 }
 
 Result<std::string> Note::read_numbered() {

@@ -1,8 +1,7 @@
 // A text that servers leave for each other in the archive. It needs no more of the storage than the objects do.
 //
-// It is written over its last text, where 0.5.0 looks for it. If the storage refuses that, the text becomes part of a new
-// name, after a number that counts down. So one list finds the newest, however many there are. A reader gets both texts.
-// The refusal may pass, so the writer goes on trying.
+// It is written over its last text. If the storage refuses that, the text becomes part of a new name, after a number
+// that counts down. So one list finds the newest, however many there are. A reader gets both texts.
 //
 // Thread rule: any thread, several at once.
 #pragma once
@@ -30,8 +29,6 @@ class Note {
   [[nodiscard]] Result<std::string> read();
   // A name keeps only the text's digits and hyphens.
   [[nodiscard]] Result<void> write(std::string_view text);
-  // Call it at each step. Returns true if the last text has only now reached the name that 0.5.0 reads.
-  bool try_again();
 
  private:
   [[nodiscard]] Result<std::string> read_numbered();
@@ -45,8 +42,6 @@ class Note {
   Mutex mutex_;
   std::optional<std::string> overwritten_ GUARDED_BY(mutex_);  // These two texts were read last.
   std::string created_ GUARDED_BY(mutex_);
-  std::string refused_ GUARDED_BY(mutex_);
-  int tries_left_ GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace armazem::archive

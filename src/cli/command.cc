@@ -12,10 +12,11 @@
 namespace armazem::cli {
 namespace {
 
-void add_flag(CLI::App& command, const FlagSpec& flag) {
+void add_flag(CLI::App& command, const FlagSpec& flag, bool shows_all) {
   const bool has_value = flag.positional() || !flag.value.empty();
   CLI::Option& option = has_value ? *command.add_option(flag.name, flag.about)->type_name(flag.value)
                                   : *command.add_flag(flag.name, flag.about);
+  option.group(flag.group.empty() && shows_all ? "Rarely needed" : flag.group);
   if (flag.repeated) option.expected(CLI::detail::expected_max_vector_size)->allow_extra_args(flag.positional());
   if (flag.required) option.required();
   for (const std::string& other : flag.excludes) option.excludes(command.get_option(other));
@@ -26,13 +27,16 @@ void add_flag(CLI::App& command, const FlagSpec& flag) {
   });
 }
 
-void add_parts(CLI::App& app, const CommandSpec& command) {
+void add_parts(CLI::App& app, const CommandSpec& command, bool shows_all) {
   app.footer(command.footer);
-  for (const FlagSpec& flag : command.flags) add_flag(app, flag);
+  if (std::ranges::contains(command.flags, "", &FlagSpec::group)) {
+    app.set_help_all_flag("--help-all", "Print the rarely needed options, too");
+  }
+  for (const FlagSpec& flag : command.flags) add_flag(app, flag, shows_all);
   for (const CommandSpec& below : command.commands) {
     CLI::App& added = *app.add_subcommand(below.name, below.about)->group(below.group);
     if (!below.commands.empty()) added.require_subcommand(1);
-    add_parts(added, below);
+    add_parts(added, below, shows_all);
   }
   if (!command.chosen) return;
   app.callback([&command] {
@@ -139,7 +143,7 @@ std::optional<ExitRequest> parse(const CommandSpec& program, const std::string& 
   if (first == "__manual") return ExitRequest{0, man_section(program, program.name), ""};
   CLI::App app{program.about, program.name};
   if (!version.empty()) app.set_version_flag("--version", version);
-  add_parts(app, program);
+  add_parts(app, program, std::ranges::contains(argv, argv + argc, std::string_view("--help-all")));
   try {
     app.parse(words_to_parse(program, take_words_after_dashes(program, argc, argv), argv));
   } catch (const CLI::ParseError& error) {

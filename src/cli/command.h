@@ -28,6 +28,7 @@ struct FlagSpec {
   bool repeated = false;
   bool may_be_empty = false;  // see refuse_empty_values
   bool after_dashes = false;  // takes all words after "--", exactly as they are
+  std::string group = "Options";  // Its heading in --help. If that is empty, only --help-all shows the flag.
 
   [[nodiscard]] bool positional() const noexcept { return !name.starts_with("--"); }
 };

@@ -11,7 +11,6 @@
 #include "collections/name_hash.h"
 #include "core/byte_codec.h"
 #include "core/limits.h"
-#include "core/logged_value.h"
 #include "core/random_numbers.h"
 
 namespace armazem {
@@ -77,26 +76,19 @@ std::size_t Container::flat_bytes() const noexcept {
   return bytes;
 }
 
-std::size_t Container::unpageable_bytes() const {
-  if (!changed_ || head_ || view_->workspace().takes_new_forms()) return 0;
-  const std::size_t bytes = encode_collection(flat_, shape_).bytes.size();
-  return bytes > view_->get(key_).bytes.size() ? bytes : 0;
-}
-
 bool Container::is_too_many_for_flat(std::size_t members) const noexcept {
-  return members > scaled_to_page(limits::flat_members_max, view_->page_bytes()) &&
-         view_->workspace().takes_new_forms();
+  return members > scaled_to_page(limits::flat_members_max, view_->page_bytes());
 }
 
 bool Container::should_be_paged() const noexcept {
-  if (!changed_ || head_ || !view_->workspace().takes_new_forms()) return false;
+  if (!changed_ || head_) return false;
   return has_too_many_flat_members() || flat_bytes() > scaled_to_page(limits::flat_bytes_max, view_->page_bytes());
 }
 
 Collection Container::begin_pages() {
   Head& head = head_.emplace();
   head.id = view_->new_collection_id();
-  head.has_sizes = view_->workspace().takes_sized_heads();
+  head.has_sizes = true;
   head.trees.resize(row_of(shape_).trees);
   changed_ = true;
   return std::exchange(flat_, {});
@@ -118,10 +110,6 @@ void Container::erase_flat(RankRange range) {
 }
 
 void Container::store() {
-  // A void pass may not know yet that it changes anything. Asking for the change log's pages now saves a round trip.
-  if (head_ && view_->workspace().is_void() && !Key::is_internal(view_->key_at(key_).text())) {
-    std::ignore = logged_value(view_->workspace(), *head_, shape_);
-  }
   if (!std::exchange(changed_, false)) return;
   const bool replaces = start_ == Start::empty;
   const TransactionView::Write write = replaces ? TransactionView::Write::replacement : TransactionView::Write::edit;

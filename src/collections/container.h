@@ -47,8 +47,6 @@ class Container {
   [[nodiscard]] Problem problem() const noexcept { return problem_; }
   [[nodiscard]] std::uint64_t size() const noexcept { return head_ ? head_->count() : flat_.size(); }
   [[nodiscard]] bool empty() const noexcept { return size() == 0; }
-  // Returns the bytes of its record if it has to stay flat, however large it is, and has grown. Otherwise 0.
-  [[nodiscard]] std::size_t unpageable_bytes() const;
 
  protected:
   // It chooses a member of a paged collection by a random number. It finds none if a page is missing.

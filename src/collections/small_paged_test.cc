@@ -36,15 +36,6 @@ void add_named(TestStore& store, const Names& names, Shape shape = Shape::set) {
   });
 }
 
-// Writes only the head, and returns the bytes that the commit has read for the change log.
-std::size_t touch_head(TestStore& store) {
-  return std::stoull(store.run([](TransactionView& view) {
-    view.set_expiry(0, std::nullopt);
-    view.commit();
-    return std::to_string(view.workspace().peeked_bytes());
-  }));
-}
-
 std::string set_within(TestStore& store, std::size_t bytes_max) {
   return store.run([bytes_max](TransactionView& view) {
     const std::optional<Collection> all = Members(view, 0, Shape::set).all_within(bytes_max);
@@ -59,80 +50,11 @@ TEST(SortByName, IsBytewise) {
   EXPECT_EQ(encode_collection(members, Shape::set).bytes, flat_form_of(names, Shape::set));
 }
 
-// The length of a name of 123 to 127 bytes takes one byte in the flat form, and two in a page.
-TEST(LoggedValue, TheLimitIsExact) {
-  for (const Shape shape : {Shape::hash, Shape::set}) {
-    for (const std::size_t length : {3U, 122U, 123U, 127U, 128U, 1'000U}) {
-      for (const std::size_t excess : {0U, 1U}) {
-        Names names = names_of_length(limits::change_value_bytes_max / (length + 3) - 2, length);
-        names.insert(names.end(), {"", "~"});
-        while (flat_form_of(names, shape).size() < limits::change_value_bytes_max + excess) names.back() += '~';
-        TestStore store(length);
-        store.has_sized_heads = false;
-        add_named(store, names, shape);
-        store.later_percent = 50;
-        EXPECT_GT(touch_head(store), 0U);
-        EXPECT_EQ(store.logged_values, Names{excess == 0 ? flat_form_of(names, shape) : "head"}) << length;
-      }
-    }
-  }
-}
-
-TEST(LoggedValue, ALargeSetCostsFewReadsOrNone) {
+TEST(ChangeLog, GetsTheHeadOfAPagedSetAndTheValueOfAFlatOne) {
   TestStore store(1, limits::page_bytes_default);
-  store.has_sized_heads = false;
-  add_named(store, names_of_length(500, 100));
-  EXPECT_LT(touch_head(store), 2 * limits::change_value_bytes_max);
-  add_named(store, names_of_length(2'049, 100));
-  EXPECT_EQ(touch_head(store), 0U);
-}
-
-TEST(LoggedValue, AHeadWithSizesKnowsTheLimitWithoutARead) {
-  TestStore store(1);
-  const Names names = names_of_length(limits::change_value_bytes_max / 64, 63);
-  add_named(store, names);
-  EXPECT_EQ(store.logged_values, Names{flat_form_of(names, Shape::set)});
-  add_named(store, {""});
-  EXPECT_EQ(touch_head(store), 0U);
-}
-
-TEST(LoggedValue, NeedsNoPassOfItsOwn) {
-  for (const std::size_t length : {3U, 8U, 40U}) {
-    TestStore store(1, limits::page_bytes_default);
-    store.has_sized_heads = false;
-    add_named(store, names_of_length(900, length));
-    store.later_percent = 100;
-    add_named(store, {"new"});
-    EXPECT_EQ(store.passes, 3) << "The first misses the root, and the second the leaves.";
-  }
-}
-
-TEST(LoggedValue, ADamagedPageDoesNotFailTheWrite) {
-  TestStore store(1);
-  add_named(store, names_of_length(60, 8));
-  for (const std::string& name : store.pages()) {
-    const std::string whole = store.records.at(name).value.bytes;
-    Names damaged(3, whole);
-    damaged[0].pop_back();
-    ++damaged[1].front();  // This is its level.
-    erase_entries(damaged[2], 0, 1);
-    for (const std::string& bytes : damaged) {
-      store.records.at(name).value.bytes = bytes;
-      touch_head(store);
-      EXPECT_EQ(store.logged_values, Names{"head"});
-    }
-    store.records.at(name).value.bytes = whole;
-  }
-}
-
-TEST(LoggedValue, ItsReadsHaveALimit) {
-  TestStore store(1);
-  add_named(store, names_of_length(60, 8));
-  store.run([](TransactionView& view) {
-    view.workspace().begin_transaction(500);
-    view.set_expiry(0, std::nullopt);
-    return "";
-  });
+  add_named(store, {"a", "b"});
+  EXPECT_EQ(store.logged_values, Names{flat_form_of({"a", "b"}, Shape::set)});
+  add_named(store, names_of_length(300, 3));
   EXPECT_EQ(store.logged_values, Names{"head"});
 }
 

@@ -26,7 +26,7 @@ class TestStore final : private RecordSource, private ChangeSink {
   std::map<std::string, Record> records;
   std::set<std::string> dropped;  // These pages wait for the sweep.
   unsigned later_percent = 0;  // This share of keys and pages needs another pass.
-  bool has_sized_heads = true;
+  bool has_sized_heads = true;  // Older stores have heads without sizes.
   int passes = 0;  // The last batch took this many.
   std::vector<std::string> logged;
   std::vector<std::string> logged_values;  // Each has the bytes of the value, or is "head".
@@ -99,8 +99,6 @@ class TestStore final : private RecordSource, private ChangeSink {
   }
 
  private:
-  [[nodiscard]] bool takes_sized_heads() const noexcept override { return has_sized_heads; }
-
   // NOLINTNEXTLINE(misc-no-recursion): Each call is one level lower.
   void add_subtree(const PageName& name, std::vector<std::string>& owned) const {
     const std::string& bytes = records.at(owned.emplace_back(name.key().text())).value.bytes;
@@ -147,6 +145,10 @@ class TestStore final : private RecordSource, private ChangeSink {
       if (!slot.changed) return;
       Record& record = records[slot.key->text()] = slot.record.value();
       record.value.bytes = slot.bytes();
+      if (has_sized_heads || record.value.form != ValueForm::paged) return;
+      Head head = Head::decode(record.value.bytes).value();
+      head.has_sizes = false;
+      record.value.bytes = head.encode();
     });
     workspace.for_each_page([this](const PageSlot& page) {
       const std::string name = page.name.key().text();

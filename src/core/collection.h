@@ -53,6 +53,12 @@ inline constexpr std::array<ShapeRow, 6> shape_rows{{
   return shape_rows[static_cast<std::size_t>(shape)];
 }
 
+// A queue is changed many times in one batch, and watches need only its last state.
+[[nodiscard]] inline bool is_logged_once(const Value& value) noexcept {
+  return value.form == ValueForm::paged || value.content_type == list_content_type ||
+         value.content_type == sorted_set_content_type || value.content_type == stream_content_type;
+}
+
 [[nodiscard]] constexpr Shape shape_of(std::string_view content_type) noexcept {
   if (content_type.size() < set_content_type.size()) return Shape::string;
   for (const ShapeRow& row : shape_rows) {

@@ -115,10 +115,6 @@ class RecordSource {
 
   // Returns true if it keeps no copy and no lock for what it has loaded, and would load the same again.
   [[nodiscard]] virtual bool is_local() const noexcept { return false; }
-  // Returns false while programs may use the store that know no heads, lists and sorted sets.
-  [[nodiscard]] virtual bool takes_new_forms() const noexcept { return true; }
-  // Returns false if programs may use the store that know no heads with sizes.
-  [[nodiscard]] virtual bool takes_sized_heads() const noexcept { return true; }
   // Returns true if the store deletes the keys of Workspace::removed_ranges, atomically with its batch.
   [[nodiscard]] virtual bool removes_ranges() const noexcept { return false; }
 };

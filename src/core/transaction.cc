@@ -9,7 +9,7 @@
 
 #include "core/apply.h"
 #include "core/assert.h"
-#include "core/logged_value.h"
+#include "core/collection.h"
 #include "core/random_numbers.h"
 #include "core/stamps.h"
 #include "core/workspace.h"
@@ -33,7 +33,7 @@ Ending TransactionView::run(Transaction& transaction, std::span<Slot* const> slo
   slots_ = slots;
   opened_.clear();
   bytes_max_ = bytes_max;
-  committed_bytes_ = assembled_bytes_ = written_records_ = written_key_bytes_ = draws_ = 0;
+  committed_bytes_ = written_records_ = written_key_bytes_ = draws_ = 0;
   has_published_ = false;
   workspace_.begin_transaction(bytes_max, transaction.memory);
   if (transaction.is_large) load_declared();
@@ -58,8 +58,7 @@ void TransactionView::load_declared() {
 }
 
 std::size_t TransactionView::used_bytes() const noexcept {
-  return std::max(committed_bytes_ + assembled_bytes_ + workspace_.written_bytes(),
-                  workspace_.loaded_bytes() + workspace_.peeked_bytes());
+  return std::max(committed_bytes_ + workspace_.written_bytes(), workspace_.loaded_bytes());
 }
 
 void TransactionView::log_collections() {
@@ -307,27 +306,9 @@ void TransactionView::commit(Staged& staged) {
   }
   slot.has_value = slot.changed = slot.changed_by_transaction = true;
   log_expiry(*changes_, slot, effect, before);
-  if (written.value.form == ValueForm::paged && log_assembled(slot)) {
-    slot.awaits_log = false;
-    return;
-  }
   const bool awaited_log = std::exchange(slot.awaits_log, is_logged_once(written.value));
   if (!slot.awaits_log) return log_write(*changes_, slot, effect);
   if (!awaited_log) awaiting_log_.push_back(&slot);
-}
-
-// Logs a head as if it were the flat form of its collection. Returns false if the log does not take that.
-bool TransactionView::log_assembled(const Slot& slot) {
-  const Record& record = *slot.record;
-  const Shape shape = shape_of(record.value.content_type);
-  if (!is_ordered_by_name(shape) || Key::is_internal(slot.key->text())) return false;
-  const std::optional<Head> head = Head::decode(slot.bytes());
-  std::optional<Value> value = head ? logged_value(workspace_, *head, shape) : std::nullopt;
-  if (!value) return false;
-  const Record flat{std::move(*value), false, record.version, record.expires_at_ms, {}};
-  assembled_bytes_ += flat.value.bytes.size();
-  changes_->add_change(slot.key->text(), flat, flat.value.bytes);
-  return true;
 }
 
 void TransactionView::commit_messages() {

@@ -130,8 +130,7 @@ class TransactionView {
   Ending run(Transaction& transaction, std::span<Slot* const> slots, std::size_t bytes_max);
   // Returns the bytes that the last transaction has loaded or written, whichever is more.
   [[nodiscard]] std::size_t used_bytes() const noexcept;
-  // Call it after the last transaction. Lists, sorted sets and heads get one entry in the change log for all commits,
-  // unless the log gets the value of the head (core/logged_value.h).
+  // Call it after the last transaction. Lists, sorted sets and heads get one entry in the change log for all commits.
   void log_collections();
 
   // The store's time, in Unix milliseconds.
@@ -175,7 +174,7 @@ class TransactionView {
   // Gives the uncommitted value of a key this expiry and an old version, which `apply` must have accepted as a restore.
   void restore_as(std::size_t key, const Version& version, std::optional<std::uint64_t> expires_at_ms);
   // Stages a message like a write: the feed delivers it after the commit, and `roll_back` drops it. Its bytes count as
-  // written. Only a transaction in the write step may commit one, and only if Workspace::takes_new_forms.
+  // written. Only a transaction in the write step may commit one.
   void publish(const ChannelMessage& message);
 
   // Whether the transaction has written more than it may. Then it must not commit.
@@ -211,7 +210,6 @@ class TransactionView {
   void count_staged() noexcept;
   void stage_removal(std::size_t key, Write write);
   void commit(Staged& staged);
-  [[nodiscard]] bool log_assembled(const Slot& slot);
   void commit_messages();
   void clear_staged() noexcept;
 
@@ -234,7 +232,6 @@ class TransactionView {
   std::size_t committed_bytes_ = 0;
   std::size_t written_records_ = 0;
   std::size_t written_key_bytes_ = 0;
-  std::size_t assembled_bytes_ = 0;  // These are in the change log. They count against the batch, not the transaction.
   std::string staged_messages_;  // They follow each other as `put_message` writes them.
   bool has_published_ = false;
 };

@@ -35,7 +35,7 @@ bool lacks_record_or_value(const Slot& slot) noexcept {
 void Workspace::begin_transaction(std::size_t bytes_max, MemoryMeter* meter) noexcept {
   bytes_max_ = bytes_max;
   meter_ = meter;
-  loaded_bytes_ = peeked_bytes_ = written_bytes_ = kept_written_bytes_ = record_bytes_ = repeated_misses_ = work = 0;
+  loaded_bytes_ = written_bytes_ = kept_written_bytes_ = record_bytes_ = repeated_misses_ = work = 0;
   logged_bytes_ = 0;
   added_.clear();
   large_pages_.clear();
@@ -122,15 +122,6 @@ void Workspace::read_ahead(const PageName& name) {
   PageSlot& found = slot_of(name);
   const bool has_room = loaded_bytes_ < bytes_max_ / 2;
   if (found.state == Slot::State::not_loaded && found.misses == 0 && has_room) fetch(found);
-}
-
-PageSlot& Workspace::peek(const PageName& name) {
-  PageSlot& found = slot_of(name);
-  if (found.state != Slot::State::not_loaded || found.misses > 0 || peeked_bytes_ >= bytes_max_) return found;
-  source_.load_page(found);
-  peeked_bytes_ += page_slot_bytes + found.bytes.size();
-  if (found.state == Slot::State::not_loaded) count_miss(found.misses++ == 0);
-  return found;
 }
 
 void Workspace::fetch(PageSlot& page) {

@@ -60,9 +60,6 @@ class Workspace {
   [[nodiscard]] std::uint32_t misses_of(const PageName& name) { return slot_of(name).misses; }
   // Asks for a page that the next pass will probably need.
   void read_ahead(const PageName& name);
-  // Loads a page that the transaction can do without, so it meets no obstacle. Such pages have a `bytes_max` of their own,
-  // beyond which they stay unloaded. Check `is_usable()`.
-  PageSlot& peek(const PageName& name);
   [[nodiscard]] std::optional<KeyListing> list_stored_keys(const KeyQuery& query);
   // Counts on from RecordSource::clock_us. A repeated pass gets the same numbers, unless the store has moved that on.
   [[nodiscard]] std::uint64_t next_microsecond() noexcept;
@@ -116,13 +113,10 @@ class Workspace {
   // Returns true if the transaction only asks for the same missing things again and again. It may be waiting for a change
   // that a void pass ignores, so it should stop.
   [[nodiscard]] bool is_stuck() const noexcept { return repeated_misses_ > repeated_misses_max; }
-  [[nodiscard]] bool takes_new_forms() const noexcept { return source_.takes_new_forms(); }
-  [[nodiscard]] bool takes_sized_heads() const noexcept { return source_.takes_sized_heads(); }
   [[nodiscard]] bool removes_ranges() const noexcept { return source_.removes_ranges(); }
 
   // These count for the running transaction.
   [[nodiscard]] std::size_t loaded_bytes() const noexcept { return loaded_bytes_; }
-  [[nodiscard]] std::size_t peeked_bytes() const noexcept { return peeked_bytes_; }
   [[nodiscard]] std::size_t written_bytes() const noexcept { return written_bytes_; }
   // Collections add what they do here. A unit is about a nanosecond.
   std::size_t work = 0;
@@ -196,7 +190,6 @@ class Workspace {
   std::size_t record_bytes_ = 0;
   std::size_t logged_bytes_ = 0;  // At most this much of them is also in the change log.
   std::size_t loaded_bytes_ = 0;
-  std::size_t peeked_bytes_ = 0;
   std::size_t written_bytes_ = 0;
   std::size_t kept_written_bytes_ = 0;
 };

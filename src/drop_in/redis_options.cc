@@ -187,6 +187,7 @@ void read_reporting(GivenDirectives& given, RedisOptions& options) {
 
 void read_expectations(GivenDirectives& given, RedisOptions& options) {
   given.number("databases", 1, redis_databases);
+  given.number("timeout", 0, INT32_MAX);
   const std::optional<std::uint64_t> bytes = resp::parse_memory(given.text("maxmemory").value_or("0"));
   if (!bytes) given.refuse("maxmemory", "use a size such as 512mb");
   options.memory_bytes_max = bytes.value_or(0);
@@ -216,9 +217,6 @@ Result<RedisOptions> options_of(const Directives& directives) {
   }
   options.is_tls_off = given.text("tls-port") && !GivenDirectives::has_other_than(directives, "tls-port", "0");
   options.live_settings = GivenDirectives::live_settings(directives);
-  if (given.text("timeout") && !options.live_settings.contains("timeout")) {
-    options.warnings.emplace_back("timeout has no effect, because it is not a whole number of seconds");
-  }
   options.ignored = given.ignored_names();
   return options;
 }

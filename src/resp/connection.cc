@@ -270,7 +270,7 @@ std::size_t Connection::memory_of_input(std::size_t capacity) const noexcept {
   if (capacity <= session_.services.memory.allowance(uncounted_bytes_max)) return 0;
   const MemoryShare& share = session_.shares.input;
   std::size_t arguments = std::min(parser_.announced_arguments(), capacity / argument_bytes_min);
-  const bool fits_anyway = share.has_own_pool() || arguments * argument_overhead_bytes <= share.max() / 32;
+  const bool fits_anyway = arguments * argument_overhead_bytes <= share.max() / 32;
   if (arguments <= uncounted_arguments_max && fits_anyway) arguments = 0;
   return std::max(capacity, 4 * std::min(capacity, Input::pipeline_capacity)) + arguments * argument_overhead_bytes;
 }

@@ -25,6 +25,7 @@
 #include "resp/output.h"
 #include "resp/proxy_line.h"
 #include "resp/server.h"
+#include "server/pace.h"
 
 namespace armazem::resp {
 
@@ -187,8 +188,8 @@ class Connection final : public ClientConnection,
   bool is_past_bound_ = false;  // It has closed, and newer writes wait for it no longer.
   std::uint64_t counted_output_bytes_ = 0;
   MonotonicTime read_due_ = MonotonicTime::max();
-  Pace request_pace_{options_.request_step_bytes};
-  Pace answer_pace_{options_.write_step_bytes};
+  Pace request_pace_;
+  Pace answer_pace_;
   std::uint64_t paced_position_ = 0;  // `answer_pace_` has counted the output up to here.
   MonotonicTime last_answer_step_;
 };

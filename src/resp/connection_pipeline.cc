@@ -28,7 +28,7 @@ bool claim_with_headroom(MemoryShare& answers, std::size_t unsent) noexcept {
 Task<void> Connection::wait_for_client(bool command_lacks_memory) {
   Shares& shares = session_.shares;
   MemoryShare& answers = shares.command_memory()->answers;
-  const bool may_grow = session_.identity.is_authenticated() && !answers.has_own_pool();
+  const bool may_grow = session_.identity.is_authenticated();
   const bool reserve_can_help = !command_lacks_memory || !shares.memory.has_reserve();
   out_.send_now();
   const Phase before = std::exchange(phase_, Phase::waiting_for_client);

@@ -22,7 +22,7 @@ inline constexpr std::size_t inline_bytes_max = std::size_t{64} << 10;
 
 // ---- one command, or one EXEC
 
-// These are processor times, and the default of --script-time.
+// These are processor times, and the defaults of --script-time and --script-time-between-commands.
 struct TimeLimits {
   std::chrono::milliseconds total{60'000};
   std::chrono::milliseconds without_command{2'000};

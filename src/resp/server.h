@@ -13,7 +13,6 @@
 #include "resp/metrics.h"
 #include "resp/session/services.h"
 #include "server/listener.h"
-#include "server/pace.h"
 
 namespace armazem::resp {
 
@@ -30,9 +29,6 @@ struct ServerOptions {
   // For a client that a proxy names. The listener counts all others.
   std::size_t connections_per_address_max = std::numeric_limits<std::size_t>::max();
   bool proxies_report_failures = false;  // They reset a connection whose answer they cannot pass on.
-  // After this many bytes, the timeout of a request or an answer begins again, unless memory is short.
-  std::size_t request_step_bytes = Pace::default_step;
-  std::size_t write_step_bytes = Pace::default_step;
 };
 
 class Server final : public Protocol {

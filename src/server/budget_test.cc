@@ -78,7 +78,7 @@ TEST(Budget, AClientHasAPartAndLeavesTheRest) {
 }
 
 TEST(Budget, AClientMayHaveMoreWhileHalfIsFree) {
-  Budget budget = Budget::of_requests(100, 1);
+  Budget budget(100, 25, 50);
   Budget::Account greedy{0};
   Budget::Account modest{0};
   BudgetShare first(budget);
@@ -110,15 +110,6 @@ TEST(Budget, WhatTheWholeRefusesIsNotCountedForTheClient) {
   EXPECT_FALSE(share.client_is_full());
   EXPECT_EQ(share.limit(), 100U);
   EXPECT_EQ(client.load(), 0U);
-}
-
-TEST(Budget, OneRequestAlwaysFitsAndNeverTakesMoreThanHalf) {
-  const Budget usual = Budget::of_requests(64, 2);
-  EXPECT_EQ(usual.max(), 64U);
-  EXPECT_EQ(usual.client_max(), 16U);
-  const Budget large = Budget::of_requests(64, 50);
-  EXPECT_EQ(large.client_max(), 50U);
-  EXPECT_EQ(large.max(), 100U);
 }
 
 TEST(Budget, ManyThreadsNeverHoldMoreThanTheBound) {

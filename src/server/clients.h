@@ -36,13 +36,6 @@ class Budget {
   // `shared_max`: a client may exceed its part while all clients together have no more than this.
   Budget(std::size_t max, std::size_t client_max, std::size_t shared_max = 0) noexcept
       : max_(max), client_max_(std::min(client_max, max)), shared_max_(shared_max) {}
-  // The part of a client is a quarter or, if that is more, what one request may need: `largest`. Half of the whole is
-  // first come, first served, because a load generator with 1,000 connections is one client.
-  static Budget of_requests(std::size_t max, std::size_t largest) noexcept {
-    const std::size_t client_max = std::max(max / 4, largest);
-    const std::size_t whole = std::max(max, 2 * client_max);
-    return {whole, client_max, whole / 2};
-  }
 
   [[nodiscard]] std::size_t max() const noexcept { return max_; }
   [[nodiscard]] std::size_t client_max() const noexcept { return client_max_; }
@@ -136,7 +129,7 @@ struct Client {
   std::deque<Turn> turns;  // one on each loop
   Budget::Account connections{0};
   Budget::Account refusals{0};
-  std::array<Budget::Account, 3> memory{};  // It has one for each pool of server/memory_budget.h.
+  std::array<Budget::Account, 3> memory{};  // MemoryShare::belong_to chooses one by the use.
   Line batch_writes{batch_writes_max};
   Line reading_scripts{1};  // Long ones run on two threads, which other clients need, too.
   Line list_pages{2};  // that the store makes at a time; it makes few, and others want theirs

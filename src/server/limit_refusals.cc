@@ -13,8 +13,7 @@
 namespace armazem {
 namespace {
 
-constexpr auto limit_names = std::to_array<std::string_view>(
-    {"memory-budget", "inflight-bytes", "answer-bytes", "value-max", "script-time", "other"});
+constexpr auto limit_names = std::to_array<std::string_view>({"memory-budget", "value-max", "script-time", "other"});
 constexpr std::chrono::seconds refusal_line_interval{1};
 
 struct LimitRefusals {

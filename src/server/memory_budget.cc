@@ -25,11 +25,6 @@ constexpr std::size_t allowance_bytes_min = std::size_t{4} << 10;  // The first 
 // A new connection leaves this much for the requests of the others.
 constexpr std::size_t free_beside_connections_bytes = std::size_t{20} << 20;
 
-std::unique_ptr<Budget> own_pool(std::optional<std::size_t> bytes, std::size_t request_bytes_min) {
-  // NOLINTNEXTLINE(modernize-make-unique): A budget cannot be moved.
-  return bytes ? std::unique_ptr<Budget>(new Budget(Budget::of_requests(*bytes, request_bytes_min))) : nullptr;
-}
-
 // Messages have the largest room, because it must hold one of the default --value-max.
 std::array<Budget, 5> rooms_within(std::size_t bytes) noexcept {
   const auto eighths = [bytes](std::size_t count) { return Budget(bytes / 8 * count, 0); };
@@ -54,8 +49,6 @@ MemoryBudget::MemoryBudget(const MemoryOptions& options, std::function<std::size
       sure_half_bytes_(options.sure_bytes ? *options.sure_bytes / 2 : half_bytes_),
       rooms_(rooms_within(sure_half_bytes_ / 4)),
       pool_(half_bytes_ - half_bytes_ / 4, std::max(half_bytes_ / 4, options.request_bytes_min), half_bytes_ / 2),
-      request_pool_(own_pool(options.inflight_bytes, options.request_bytes_min)),
-      answer_pool_(own_pool(options.answer_bytes, options.request_bytes_min)),
       reserve_bytes_(std::max(options.bytes / 2, reserve_for(options.request_bytes_min))),
       sure_reserve_bytes_(options.sure_bytes ? std::max(sure_half_bytes_, options.request_bytes_min) : reserve_bytes_),
       wait_max_(options.wait_max),
@@ -66,10 +59,7 @@ MemoryBudget::MemoryBudget(const MemoryOptions& options, std::function<std::size
   publish_refusal_counters();
 }
 
-std::size_t MemoryBudget::max() const noexcept {
-  return half_bytes_ + reserve_bytes_ + (request_pool_ ? request_pool_->max() : 0) +
-         (answer_pool_ ? answer_pool_->max() : 0);
-}
+std::size_t MemoryBudget::max() const noexcept { return half_bytes_ + reserve_bytes_; }
 
 std::size_t MemoryBudget::sure_max() const noexcept {
   return max() - (half_bytes_ - sure_half_bytes_) - (reserve_bytes_ - sure_reserve_bytes_);
@@ -78,11 +68,6 @@ std::size_t MemoryBudget::sure_max() const noexcept {
 std::size_t MemoryBudget::passing() const noexcept {
   const std::size_t all = used(MemoryUse::requests) + used(MemoryUse::answers) + used(MemoryUse::commands);
   return all - std::min<std::size_t>(all, standing_);
-}
-
-Budget& MemoryBudget::pool_of(MemoryUse use) noexcept {
-  if (counted_as(use) == MemoryUse::requests && request_pool_) return *request_pool_;
-  return counted_as(use) == MemoryUse::answers && answer_pool_ ? *answer_pool_ : pool_;
 }
 
 void MemoryBudget::note_growth(std::size_t bytes) noexcept {
@@ -178,8 +163,8 @@ void MemoryShare::belong_to(std::shared_ptr<Client> client) noexcept {
   release();
   client_ = std::move(client);
   // What cannot wait has a part of the pool to itself, so the same client's uploads do not use that up.
-  const bool is_apart = has_own_pool() || cannot_wait(use_);
-  of_pool_.belong_to(&client_->memory[static_cast<std::size_t>(is_apart ? counted_as(use_) : MemoryUse::commands)]);
+  const MemoryUse account = cannot_wait(use_) ? counted_as(use_) : MemoryUse::commands;
+  of_pool_.belong_to(&client_->memory[static_cast<std::size_t>(account)]);
 }
 
 bool MemoryShare::grow_to(std::size_t bytes) noexcept {
@@ -233,7 +218,7 @@ bool MemoryShare::leaves_room_for_store(std::size_t bytes) noexcept {
 bool MemoryShare::grow_in_pool(std::size_t bytes) noexcept {
   const std::size_t before = of_pool_.held();
   if (!of_pool_.grow_to(bytes)) return false;
-  if (bytes <= before || has_own_pool()) return true;
+  if (bytes <= before) return true;
   if (budget_.holds_pool(use_, bytes - before) && leaves_room_for_store(bytes)) return true;
   of_pool_.shrink_to(before);
   return false;
@@ -247,7 +232,7 @@ bool MemoryShare::take_pool(std::size_t bytes) noexcept {
 
 // Subscribers that have fallen behind leave half of the room to those that have not.
 bool MemoryShare::take_room(std::size_t bytes) noexcept {
-  if (!uses_room_ || has_own_pool() || of_reserve_ > 0) return false;
+  if (!uses_room_ || of_reserve_ > 0) return false;
   if (bytes > (cannot_wait(use_) ? max() : small_share_bytes_max)) return false;
   const Budget& room = budget_.rooms_[static_cast<std::size_t>(use_)];
   if (use_ == MemoryUse::messages && held_ > 0 && room.used() + bytes - held_ > room.max() / 2) return false;
@@ -284,7 +269,7 @@ bool MemoryShare::take_reserve(std::size_t bytes, std::size_t unallocated_bytes)
 }
 
 bool MemoryShare::may_wait_for(std::size_t bytes) const noexcept {
-  if (has_own_pool() || bytes > limit_of_one_) return false;
+  if (bytes > limit_of_one_) return false;
   // What is held for ever does not come free, so it is no use to wait for the client's own part.
   return connection_ != nullptr || bytes <= guaranteed();
 }
@@ -312,7 +297,6 @@ void MemoryShare::count(std::size_t bytes) noexcept {
 }
 
 std::size_t MemoryShare::max() const noexcept {
-  if (has_own_pool()) return pool_.max() / 2;
   return budget_.half_bytes_ / 2 + (connection_ != nullptr ? budget_.reserve_bytes_ : 0);
 }
 
@@ -321,10 +305,7 @@ std::size_t MemoryShare::guaranteed() const noexcept {
 }
 
 std::string_view MemoryShare::setting() const noexcept {
-  if (!has_own_pool()) {
-    return budget_.measure_free_bytes_ ? "--memory-budget, within the container's memory limit" : "--memory-budget";
-  }
-  return counted_as(use_) == MemoryUse::requests ? "--inflight-bytes" : "--answer-bytes";
+  return budget_.measure_free_bytes_ ? "--memory-budget, within the container's memory limit" : "--memory-budget";
 }
 
 NoRoom MemoryShare::refusal() const {

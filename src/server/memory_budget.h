@@ -46,11 +46,8 @@ inline constexpr std::size_t small_share_bytes_max = std::size_t{1} << 20;
 
 struct MemoryOptions {
   std::size_t bytes = 0;
-  std::size_t request_bytes_min = 0;  // Every pool grows until one client can have this much of it.
+  std::size_t request_bytes_min = 0;  // The pool grows until one client can have this much of it.
   std::chrono::milliseconds wait_max{0};
-  // With these, requests or answers have a pool of their own. It has no reserve or room, and nothing waits for it.
-  std::optional<std::size_t> inflight_bytes = {};
-  std::optional<std::size_t> answer_bytes = {};
   // Any thread calls it whenever shares have grown by a 32nd of the budget, because the allocator keeps freed memory.
   std::function<void()> release_freed_memory = [] {};
   // It is set if the container is sure to hold only this much. Any thread calls `measure_free_bytes` then.
@@ -66,7 +63,7 @@ class MemoryBudget {
       const MemoryOptions& options, std::function<std::size_t()> store_backlog = [] { return std::size_t{0}; },
       std::function<std::size_t()> count_connections = [] { return std::size_t{0}; });
 
-  // Returns the size of all pools, the rooms and the reserve.
+  // Returns the size of the pool, the rooms and the reserve.
   [[nodiscard]] std::size_t max() const noexcept;
   // Returns how much of that the container is sure to hold.
   [[nodiscard]] std::size_t sure_max() const noexcept;
@@ -92,7 +89,6 @@ class MemoryBudget {
     MonotonicTime since;
   };
 
-  [[nodiscard]] Budget& pool_of(MemoryUse use) noexcept;
   void note_growth(std::size_t bytes) noexcept;
   // Returns whether the container holds what the pool has just grown by.
   [[nodiscard]] bool holds_pool(MemoryUse use, std::size_t more) noexcept;
@@ -108,8 +104,6 @@ class MemoryBudget {
   const std::size_t sure_half_bytes_;
   std::array<Budget, 5> rooms_;
   Budget pool_;
-  const std::unique_ptr<Budget> request_pool_;
-  const std::unique_ptr<Budget> answer_pool_;
   const std::size_t reserve_bytes_;
   const std::size_t sure_reserve_bytes_;
   const std::chrono::milliseconds wait_max_;
@@ -150,7 +144,7 @@ class MemoryShare {
   // `budget` must outlive the share. `connection` need not, because it is only compared. It is null for memory that never
   // waits, and so never gets the reserve.
   MemoryShare(MemoryBudget& budget, MemoryUse use, const MemoryWait* connection = nullptr) noexcept
-      : budget_(budget), pool_(budget.pool_of(use)), use_(use), connection_(has_own_pool() ? nullptr : connection) {}
+      : budget_(budget), pool_(budget.pool_), use_(use), connection_(connection) {}
   MemoryShare(const MemoryShare&) = delete;
   MemoryShare& operator=(const MemoryShare&) = delete;
   ~MemoryShare() { release(); }
@@ -181,7 +175,6 @@ class MemoryShare {
 
   [[nodiscard]] std::size_t held() const noexcept { return held_; }
   [[nodiscard]] bool is_beyond_pool() const noexcept { return of_reserve_ > 0 || of_room_.held() > 0; }
-  [[nodiscard]] bool has_own_pool() const noexcept { return &pool_ != &budget_.pool_; }
   // Returns the most that it can hold, if others leave that free.
   [[nodiscard]] std::size_t max() const noexcept;
   // Returns how much it can hold whatever other clients do, if it waits.

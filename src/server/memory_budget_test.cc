@@ -198,13 +198,5 @@ TEST_F(MemoryBudgetTest, TheHolderHasALimitedTimeForItsClientWhileOthersWait) {
   EXPECT_EQ(sweep_after(1'000, holding(400), {.is_awaited = true}), Verdict::goes_on) << "nobody waits";
 }
 
-TEST_F(MemoryBudgetTest, APoolOfItsOwnHasNoReserveAndNoWaiting) {
-  MemoryBudget budget({.bytes = 800, .wait_max = std::chrono::hours(1), .inflight_bytes = 40});
-  Link link(budget);
-  EXPECT_TRUE(link.share.claim(20));
-  EXPECT_FALSE(executor_.run(link.wait.claim(link.share, 21)));
-  EXPECT_EQ(link.share.setting(), "--inflight-bytes");
-}
-
 }  // namespace
 }  // namespace armazem

@@ -18,7 +18,7 @@ constexpr int impatience = 6;
 }  // namespace
 
 Task<bool> MemoryWait::wait(MemoryShare& share, std::size_t bytes, bool (MemoryShare::*take)(std::size_t) noexcept) {
-  ARMAZEM_ASSERT(!is_waiting_ && (share.connection_ == this || share.has_own_pool()));
+  ARMAZEM_ASSERT(!is_waiting_ && share.connection_ == this);
   if ((share.*take)(bytes)) co_return true;
   const MonotonicTime begun = MonotonicClock::now();
   if (!share.may_wait_for(bytes)) co_return false;

@@ -28,7 +28,7 @@ namespace armazem {
 
 // The entries of one process, while a transaction works on them. It is a value: a transaction may outlive the service.
 //
-// On SQL, `put` may only be called if Workspace::takes_new_forms. Changes take effect with TransactionView::commit.
+// Changes take effect with TransactionView::commit.
 // Texts that are returned point into the view, until the next change.
 class LeaseHolder {
  public:

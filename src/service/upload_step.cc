@@ -88,7 +88,6 @@ void UploadStep::complete(TransactionView& view, const StoreOperation& completio
 
 // Returns nullopt if it is this step's turn. The progress is a receipt with the result of the latest step.
 std::optional<UploadStep::Answer> UploadStep::recall(const TransactionView& view) {
-  if (!view.workspace().takes_new_forms()) return Answer::store_too_old;
   const TransactionView::Entry progress = view.get(progress_key);
   if (!progress.live) return piece_.position == 0 ? std::nullopt : std::optional(Answer::out_of_order);
   std::optional<std::vector<OperationResult>> results = decode_receipt(progress.bytes);

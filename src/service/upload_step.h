@@ -41,7 +41,6 @@ class UploadStep final : public Transaction {
     partly_added,  // An earlier attempt had shorter steps. `result.number` is the position at which to continue.
     out_of_order,  // An earlier step is missing or has expired, or the upload has another shape or is complete.
     // A member of a stream may also have come before its group or its consumer.
-    store_too_old,  // See RecordSource::takes_new_forms.
     writes_too_much,
   };
   Answer answer = Answer::added;

@@ -34,8 +34,6 @@ struct WaitersUpdate final : Transaction {
   bool is_written = false;
 
   void run(TransactionView& view) override {
-    is_written = false;
-    if (!view.workspace().takes_new_forms()) return;
     const std::string_view name = holder->key().text();
     if (encoded.empty()) {
       holder->erase(view, {&name, 1});

@@ -58,8 +58,13 @@ def walk(connection: RespConnection, name: str, key: str | bytes, cursor: object
     return answer
 
 
+def store_timeouts(time: str) -> tuple[str, ...]:
+    """Returns the flags that give both protocols this time to wait for the store."""
+    return "--store-timeout", time, "--redis-store-timeout", time
+
+
 def held_bytes(address: tuple[str, int], of: str = "inflight_body") -> float:
-    """What counts against --inflight-bytes or, of "held_answer", against --answer-bytes."""
+    """What requests or, of "held_answer", answers hold of the memory budget."""
     return fetch_metrics(address).value(f"armazem_http_{of}_bytes")
 
 

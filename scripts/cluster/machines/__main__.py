@@ -13,7 +13,7 @@ from dataclasses import asdict
 from pathlib import Path
 
 from arguments import Parser, path
-from cluster import checksums, operator_settings, output, rabbitmq, resp, status, upgrade
+from cluster import checksums, operator_settings, output, rabbitmq, resp, status
 from cluster.__main__ import fail, progress_rows, tell, tell_stopped
 from cluster.archive import state as archive_state
 from cluster.archive import times
@@ -60,8 +60,6 @@ def parse(arguments: list[str]) -> argparse.Namespace:
         "restart", "restart this machine's API and worker with the installed program, and outdated servers"
     )
     restart.set_defaults(bundle=None)
-    upgrade.add_option(start)
-    upgrade.add_option(restart)
     action("status", "show all machines; exit code 1 if a component is not healthy, 3 if degraded or unknown")
     stop = action(
         "stop", "stop this machine's part until the next start or boot, or some components until the next start"
@@ -146,7 +144,6 @@ def start(options: argparse.Namespace) -> int:
         also = ["--restart-servers"] * (options.action == "restart")
         code = service.request("--wait", str(options.wait), "--for-operator", *also)
     if code in (0, output.OUTPUT_LOST):
-        day_two.finish_upgrade(machine, upgrade.postponed_by(options))
         if settings.host.has_servers and machine.store.own.is_primary():
             archive_state.print_after_start(machine.store.own, settings.choices.values)
         for risk in status.dead_letters(machine) if settings.host.has_servers else []:

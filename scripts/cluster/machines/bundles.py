@@ -67,6 +67,7 @@ class Bundle:
             fields = json.loads(file.read_bytes())
             written_as = fields.pop("format")
             if written_as == FORMAT:
+                fields["values"] = operator_settings.migrated(fields["values"], FLOATING_ADDRESS)
                 return cls(**{**fields, "hosts": [Host(**host) for host in fields["hosts"]]})
         except OSError as error:
             raise ValueError(f"{file} cannot be read: {error.strerror}.") from None

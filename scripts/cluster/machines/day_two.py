@@ -1,4 +1,4 @@
-"""The commands that concern all machines: status, backup, restore, and the end of an upgrade."""
+"""The commands that concern all machines: status, backup and restore."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 
-from cluster import backup, dumps, redundancy, status, upgrade
+from cluster import backup, dumps, redundancy, status
 from cluster.archive import restoring
 from cluster.archive import state as archive_state
 from cluster.archive.tool import PastState, Tool
@@ -30,11 +30,7 @@ def outdated_on(machine: Machine, host: Host) -> list[Risk]:
     answer, subject = ask(host, "/configuration", STATUS_SECONDS), f"configuration of {host.name}"
     if isinstance(answer, dict):
         return [Risk(**risk) for risk in answer["risks"]]
-    if answer is None:
-        return [Risk("unknown", subject, "its service gives no answer", "Run the status there")]
-    # The service of a release before 0.4.0 answers every question with its table.
-    cause = "its service is from an earlier release, and cannot compare it"
-    return [Risk("unknown", subject, cause, "Run the status there, or stop and start that machine", is_by_design=True)]
+    return [Risk("unknown", subject, "its service gives no answer", "Run the status there")]
 
 
 def print_status(machine: Machine) -> int:
@@ -74,22 +70,6 @@ def print_status(machine: Machine) -> int:
     if machine.settings.host.has_servers:
         others += status.dead_letters(machine)
     return redundancy.report(lambda: machine.all_risks(health.get), health, others)
-
-
-def why_not_all_run(machine: Machine) -> str | None:
-    """A process that is stopped now may be of an older release, and could not start after the end of the upgrade."""
-    hosts = machine.settings.bundle.hosts
-    with ThreadPoolExecutor(len(hosts)) as pool:
-        for host, facts in zip(hosts, pool.map(partial(facts_of, machine), hosts), strict=True):
-            if facts is None:
-                return f"{host.name} does not answer"
-            if {name.partition("-")[0] for name in facts["processes"]} != {"api", "worker"}:
-                return f"{host.name} does not run both its API and its worker"
-    return None
-
-
-def finish_upgrade(machine: Machine, postponed_because: str | None) -> None:
-    upgrade.finish_store(machine.store_url(), postponed_because or why_not_all_run(machine))
 
 
 def require_servers(machine: Machine) -> None:

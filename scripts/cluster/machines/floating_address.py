@@ -30,7 +30,7 @@ class FloatingAddress(Component):
         self.peers = [host for host in settings.others if host.has_servers]
         self.config = self.home / "keepalived.conf"
         self.address_file = self.home / "address"  # It has the address of the last start, until a stop.
-        self.obstacle_file = self.home / "obstacle"  # It is empty while the machine takes part in the election.
+        self.obstacle_file = OBSTACLE  # It is empty while the machine takes part in the election.
 
     def listens(self) -> dict[int, str]:
         return {}
@@ -65,10 +65,6 @@ class FloatingAddress(Component):
         return {self.config: text, self.address_file: self.address}
 
     def prepare(self) -> None:
-        # The service may still run the code of an earlier version, which looks in the home.
-        if not self.obstacle_file.is_symlink():
-            self.obstacle_file.unlink(missing_ok=True)
-            self.obstacle_file.symlink_to(OBSTACLE)
         self.obstacle_file.write_text("it is starting")
         super().prepare()
 

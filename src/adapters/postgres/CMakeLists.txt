@@ -26,7 +26,6 @@ armazem_layer(postgres
     snapshots.cc
     standby_names.cc
     sweep_step.cc
-    upgrade.cc
     wire.cc
     write_batch.cc
   USES armazem_ports armazem_io

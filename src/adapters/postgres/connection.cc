@@ -85,7 +85,6 @@ Task<Result<void>> PgConnection::connect(std::string address, MonotonicTime due)
   add("host", target_.hosts[host_].host.c_str());
   add("port", port.c_str());
   if (!address.empty()) add("hostaddr", address.c_str());
-  // `armazem migrate --finish` tells the releases apart by this name.
   const std::string application = "armazem/" + std::string(build::version);
   add("application_name", application.c_str());
   add("target_session_attrs", "read-write");
@@ -447,19 +446,19 @@ Task<Result<void>> PgConnection::ensure_schema(Deadline deadline) {
     if (found.failure && (found.failure->lost || found.failure->sqlstate != undefined_table)) {
       co_return fail(found.failure->error("reading the schema's version"));
     }
+    std::uint64_t version = 0;
     if (!found.failure && found.results.front().rows() == 1) {
-      const std::uint64_t version = found.results.front().integer(0, 0);
+      version = found.results.front().integer(0, 0);
       const std::uint64_t compatible = found.results.front().integer(0, 1);
-      if (version >= sql_schema_shared && compatible <= sql_schema) co_return Result<void>();
-      // An older schema is upgraded by the same statements that create a new one.
-      if (version == 0 || version >= sql_schema_shared) {
+      if (version == 0 || compatible > sql_schema) {
         co_return fail(ErrorCode::precondition,
                        "the database holds schema " + std::to_string(version) + " of armazem, this program knows " +
                            std::to_string(sql_schema) +
                            (version == 0 ? ": the row 'schema' of armazem_meta is damaged" : ": run a newer armazem"));
       }
+      if (version >= sql_schema) co_return Result<void>();
     }
-    const std::optional<PgFailure> failure = co_await create_schema(deadline);
+    const std::optional<PgFailure> failure = co_await upgrade_schema(version, deadline);
     if (!failure) continue;
     error = failure->error("creating the tables");
     if (!may_be_a_race(*failure)) break;
@@ -468,11 +467,12 @@ Task<Result<void>> PgConnection::ensure_schema(Deadline deadline) {
   co_return fail(std::move(error));
 }
 
-// The first failure, if there is one.
-Task<std::optional<PgFailure>> PgConnection::create_schema(Deadline deadline) {
+// `from` is 0 for a new database. Returns the first failure, if there is one.
+Task<std::optional<PgFailure>> PgConnection::upgrade_schema(std::uint64_t from, Deadline deadline) {
   constexpr std::array tables{sql::create_meta, sql::create_records, sql::create_purge_index, sql::create_changes,
                               sql::create_positions};  // the last one not on CockroachDB
   for (const PgStatement& table : std::span(tables).first(cockroach() ? tables.size() - 1 : tables.size())) {
+    if (from >= sql_schema_with_all_tables) break;  // The user may lack the permission to create tables.
     send(table);
     PgReply reply = co_await finish(deadline);
     if (reply.failure) co_return std::move(reply.failure);
@@ -482,9 +482,8 @@ Task<std::optional<PgFailure>> PgConnection::create_schema(Deadline deadline) {
   if (cockroach()) send(sql::raise_number, {"position", zero, ""});
   send(sql::raise_number, {"purge", zero, ""});
   send(sql::raise_number, {"changes", zero, random_name()});
-  send(sql::number_new_schema, {pg_bigint(sql_schema)});
-  send(sql::raise_number, {"schema_compatible", pg_bigint(sql_schema_shared), ""});
-  send(sql::raise_number, {"schema", pg_bigint(sql_schema_shared), ""});
+  send(sql::raise_number, {"schema_compatible", pg_bigint(sql_schema), ""});
+  send(sql::raise_number, {"schema", pg_bigint(sql_schema), ""});
   PgReply reply = co_await finish(deadline);
   co_return std::move(reply.failure);
 }

@@ -124,7 +124,7 @@ class PgConnection {
   Task<Result<void>> check_pooler(Deadline deadline);
   Task<Result<void>> check_whole(bool created, Deadline deadline);
   Task<Result<void>> ensure_schema(Deadline deadline);
-  Task<std::optional<PgFailure>> create_schema(Deadline deadline);
+  Task<std::optional<PgFailure>> upgrade_schema(std::uint64_t from, Deadline deadline);
 
   void gather(const PgStatement& statement, std::span<const std::string_view> parameters);
   PgProgress send_next(const PgReply& reply);

@@ -311,7 +311,7 @@ class PgExamination {
     const auto number = [&](std::size_t column) { return parse_digits<std::uint64_t>(rows->front()[column]); };
     const std::uint64_t version = rows->empty() ? 0 : number(0).value_or(0);
     const std::string has = "the tables have schema " + std::to_string(version);
-    const bool is_current = version >= sql_schema_shared;
+    const bool is_current = version >= sql_schema_with_all_tables;
     if (is_current && number(1) > sql_schema) {
       findings_.problem("schema", has + ", and this program knows " + std::to_string(sql_schema),
                         "Run a newer armazem");
@@ -322,9 +322,9 @@ class PgExamination {
       findings_.problem("schema", "the row 'schema' of armazem_meta is damaged", "Restore a complete dump");
     } else if (!is_current) {
       report_missing_schema(may_create, rows->empty() ? "the tables are not complete" : has + ", which is old");
-    } else if (number(1) < sql_schema) {
-      findings_.note("schema", has + ": the upgrade is not finished, so there are no lists and no sorted sets",
-                     "When all servers and workers run this release, run 'armazem migrate --finish'");
+    } else if (version < sql_schema) {
+      findings_.note("schema", has + ", which the first connection raises to " + std::to_string(sql_schema),
+                     "Stop the servers and workers of older releases, then run 'armazem migrate'");
     } else {
       findings_.ok("schema", has + (version == sql_schema ? ", that of this program" : ", which is compatible"));
     }

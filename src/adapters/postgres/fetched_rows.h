@@ -29,16 +29,12 @@ class FetchedRows final : public RecordSource {
   enum class Use : std::uint8_t { read, write };
 
   // `bytes_max` is what one transaction may load.
-  FetchedRows(Use use, bool takes_new_forms, std::size_t bytes_max) noexcept
-      : use_(use), takes_new_forms_(takes_new_forms), bytes_max_(bytes_max) {}
+  FetchedRows(Use use, std::size_t bytes_max) noexcept : use_(use), bytes_max_(bytes_max) {}
 
   void load_record(Slot& slot) override;
   void load_page(PageSlot& page) override;
   std::optional<KeyListing> list_keys(const KeyQuery& query) override;
   [[nodiscard]] std::optional<std::uint64_t> clock_us() const noexcept override { return pass_us; }
-  [[nodiscard]] bool takes_new_forms() const noexcept override { return takes_new_forms_; }
-  // Schema 3 is shared with 0.3.0.
-  [[nodiscard]] bool takes_sized_heads() const noexcept override { return false; }
 
   std::uint64_t pass_us = 0;  // It is the database's time that the passes get.
   [[nodiscard]] std::uint64_t pass_ms() const noexcept { return pass_us / 1000; }
@@ -58,7 +54,6 @@ class FetchedRows final : public RecordSource {
   void take_ahead(std::span<const PgResult> results);
   // Forgets the pages that none of these heads covers with its lock.
   void keep_pages_of(std::span<const Slot> declared);
-  void allow_new_forms() noexcept { takes_new_forms_ = true; }
   void want(Key key) { wanted_keys_.push_back(std::move(key)); }
   void want(const PageName& page) { wanted_pages_.push_back(page.key()); }
   void forget_misses() noexcept;
@@ -88,7 +83,6 @@ class FetchedRows final : public RecordSource {
   Task<void> fetch_listings(PgConnection& connection, KeyQuery query, Deadline deadline, Round& round);
 
   const Use use_;
-  bool takes_new_forms_;
   const std::size_t bytes_max_;
   std::map<Key, Row> records_;
   std::unordered_map<std::string, Row> pages_;

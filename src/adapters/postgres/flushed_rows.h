@@ -27,8 +27,6 @@ class FlushedRows final : public RecordSource {
   void load_page(PageSlot& page) override { stored_.load_page(page); }
   std::optional<KeyListing> list_keys(const KeyQuery& query) override { return stored_.list_keys(query); }
   [[nodiscard]] std::optional<std::uint64_t> clock_us() const noexcept override { return stored_.clock_us(); }
-  [[nodiscard]] bool takes_new_forms() const noexcept override { return stored_.takes_new_forms(); }
-  [[nodiscard]] bool takes_sized_heads() const noexcept override { return stored_.takes_sized_heads(); }
 
  private:
   void apply_flushes(Slot& slot);

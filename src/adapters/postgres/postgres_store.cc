@@ -103,9 +103,6 @@ Result<PgTarget> parse_postgres_url(std::string_view url) {
   target.hosts = std::move(*hosts);
   target.parameters.erase("host");
   target.parameters.erase("port");
-  // With this name, the process would count as an older one, and no upgrade could be finished.
-  const auto name = target.parameters.find("application_name");
-  if (name != target.parameters.end() && name->second == older_application_name) target.parameters.erase(name);
   // With a wrong separator, as in /database&password=…, the password is the end of another parameter.
   const auto has_password = [](const auto& parameter) {
     return !parameter.first.ends_with("password") && io::may_hold_password(parameter.second);

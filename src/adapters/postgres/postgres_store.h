@@ -149,7 +149,6 @@ class PostgresStore final : public Store, public ChangeLog {
   std::atomic<MonotonicTime> database_measured_at_{MonotonicClock::now()};
   LockedKeys locked_keys_;
   RowHints row_hints_;
-  std::atomic<bool> takes_new_forms_{false};  // See RecordSource. Once it is true, it stays so.
   // A batch holds its locks while it waits for a thread, so it never waits behind a read.
   ThreadPool large_writes_{"armazem-write", 1};
   static constexpr std::size_t large_read_threads = 2;

@@ -24,7 +24,7 @@ class PostgresStore::PassReader {
 
   // The second snapshot keeps the first time, because rows that have expired since then were not waited for.
   Task<Result<Ending>> run() {
-    FetchedRows fetched(FetchedRows::Use::read, true, bytes_max_);
+    FetchedRows fetched(FetchedRows::Use::read, bytes_max_);
     Result<Ending> ending = co_await attempt(fetched);
     for (int attempts = 1; !ending && may_repeat_ && attempts < snapshot_attempts_max; ++attempts) {
       ending = co_await attempt(fetched);

@@ -3,18 +3,12 @@
 #pragma once
 
 #include <cstdint>
-#include <string_view>
 
 namespace armazem {
 
-// Schema 3 has the tables of schema 2. Its records can be lists, sorted sets, heads and pages, which older programs
-// take for damage. So they are written only when 'schema_compatible' has this number (upgrade.h).
+// The first connection raises both numbers of an older database to this one.
 inline constexpr std::uint64_t sql_schema = 3;
-// This program works with such a database and leaves its numbers alone. Schema 1 has no change log, and becomes
-// schema 2 at the first connection.
-inline constexpr std::uint64_t sql_schema_shared = 2;
-
-// The application_name of the programs of schema 2. Later programs must never use it.
-inline constexpr std::string_view older_application_name = "armazem";
+// Schema 1 has no change log. Schema 2 has all tables, but its records are no lists, sorted sets, heads or pages.
+inline constexpr std::uint64_t sql_schema_with_all_tables = 2;
 
 }  // namespace armazem

@@ -123,17 +123,10 @@ SQL(create_changes,
 
 // $1: name; $2: number; $3: holder. Creates the row, or raises its number.
 // The rows are `purge`, `changes`, `schema_compatible` and `schema`, in this order: a session that sees the last one
-// sees all earlier steps. This also upgrades schema 1. CockroachDB gets the row `position`, too.
+// sees all earlier steps. This also upgrades an older schema. CockroachDB gets the row `position`, too.
 SQL(raise_number,
     "INSERT INTO armazem_meta (name, number, holder, held_until) VALUES ($1::text, $2::bigint, $3::text, now()) "
     "ON CONFLICT (name) DO UPDATE SET number = excluded.number WHERE armazem_meta.number < excluded.number");
-
-// $1: the number of a new database. It changes nothing if another process was first, because that one may be older
-// and running already. The row `purge`, which is written before in the same transaction, makes the two take turns.
-SQL(number_new_schema,
-    "INSERT INTO armazem_meta (name, number, holder, held_until) "
-    "SELECT n.name, $1::bigint, '', now() FROM (VALUES ('schema_compatible'), ('schema')) AS n (name) "
-    "WHERE NOT EXISTS (SELECT 1 FROM armazem_meta WHERE name IN ('schema_compatible', 'schema'))");
 
 // --- Transactions ---
 
@@ -154,9 +147,9 @@ SQL(rollback, "ROLLBACK");
 
 // $1: the row of a writer; $2: the number of its batch. Changes no row if that batch was committed before.
 // It comes first in a batch with transactions, and locks the row until the batch ends. So after a lost COMMIT, the same
-// statement waits for that end. The holder tells the row from those of older programs (upgrade.cc).
+// statement waits for that end.
 SQL(claim_batch,
-    "INSERT INTO armazem_meta (name, number, holder, held_until) VALUES ($1::text, $2::bigint, 'schema 3', now()) "
+    "INSERT INTO armazem_meta (name, number, holder, held_until) VALUES ($1::text, $2::bigint, '', now()) "
     "ON CONFLICT (name) DO UPDATE SET number = excluded.number, held_until = excluded.held_until "
     "WHERE armazem_meta.number < excluded.number");
 
@@ -383,9 +376,7 @@ SQL(notify, "NOTIFY armazem_feed");
 // $1, $2, $3: where the lanes `expiry` and `release` begin, and where the latter ends. The database's clock, the trusted
 // time that was noted, the first place in each lane, and whether an earlier program left a value outside of them.
 // Sent five times a second. If nothing is due, no transaction follows.
-// The comment tells the statement from that of older programs (upgrade.cc).
 SQL(look_for_due_rows,
-    "/* schema 3 */ "
     "SELECT c.ms, (SELECT number FROM armazem_meta WHERE name = 'clock'), "
     "(SELECT min(purge_at_ms) FROM armazem_records WHERE purge_at_ms >= $1::bigint AND purge_at_ms < $2::bigint), "
     "(SELECT min(purge_at_ms) FROM armazem_records WHERE purge_at_ms >= $2::bigint AND purge_at_ms <= $3::bigint), "

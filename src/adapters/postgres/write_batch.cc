@@ -41,7 +41,6 @@ constexpr MonotonicClock::duration ordinary_passes_time = std::chrono::seconds(1
 // A script may choose its keys by TIME, and then wants others whenever the time moves. So only this many rounds of
 // further locks move it.
 constexpr int time_moves_max = 3;
-constexpr std::uint64_t schema_with_new_forms = 3;
 
 // Part of a batch: some of its `step_order`.
 using BatchPart = std::span<const std::uint32_t>;
@@ -149,17 +148,15 @@ class PostgresStore::BatchWriter {
       if (part.back() >= batch_.mutations.size()) claim(connection);
     }
     if (large_of(part) != nullptr) connection.allow_idling(deadline_);
-    const bool asks_schema = begin_step(part).has_transactions() && !store_.takes_new_forms_;
+    begin_step(part);
     const bool asks_values = ask_for_rows(connection, *step_);
     const std::size_t hint_results = ask_for_hinted_rows(connection, part);
     ask_for_flushes_and_time(connection);
-    if (asks_schema) connection.send(sql::read_schema);
     const PgReply read = co_await connection.finish(deadline_);
     if (read.failure) co_return after_failure(connection, *read.failure, part);
 
     // From the back, because what comes before the rows differs.
     auto result = read.results.rbegin();
-    if (asks_schema) note_schema(*result++);
     DeclaredRows declared;
     const std::uint64_t now_us = (result++)->integer(0, 0);
     const PgResult& flushes = *result++;
@@ -195,11 +192,6 @@ class PostgresStore::BatchWriter {
       Tick& not_before = batch_.transactions[item - batch_.mutations.size()]->not_before;
       not_before = std::max(not_before, after);
     }
-  }
-
-  void note_schema(const PgResult& schema) {
-    if (schema.rows() == 1 && schema.integer(0, 1) >= schema_with_new_forms) store_.takes_new_forms_ = true;
-    if (store_.takes_new_forms_) fetched_->allow_new_forms();
   }
 
   // Runs passes until one is complete, and gathers its rows. Otherwise it returns how to go on.
@@ -252,8 +244,7 @@ class PostgresStore::BatchWriter {
   // Returns the number of its statements.
   std::size_t ask_for_hinted_rows(PgConnection& connection, BatchPart part) {
     const Transaction* const large = large_of(part);
-    fetched_.emplace(FetchedRows::Use::write, store_.takes_new_forms_.load(),
-                     large != nullptr ? large->large_bytes_max : batch_.bytes_max);
+    fetched_.emplace(FetchedRows::Use::write, large != nullptr ? large->large_bytes_max : batch_.bytes_max);
     if (!guesses_) return 0;
     RowHints::Rows rows = store_.row_hints_.guess(step_->slots());
     for (Key& key : rows.keys) fetched_->want(std::move(key));

@@ -12,7 +12,7 @@ constexpr std::size_t part_bytes = std::size_t{256} << 10;
 // For each byte of its members, a snapshot holds that byte, up to one of CollectionMember, and up to two of pages. The
 // lines later take the place of the pages.
 constexpr std::size_t held_per_snapshot_byte = 4;
-// What it holds then fits a client's part of the default --answer-bytes.
+// What it holds then fits a client's part of the memory budget.
 constexpr std::size_t snapshot_bytes_max = std::size_t{16} << 20;
 
 }  // namespace

@@ -33,6 +33,9 @@ class WaiterCounts;
 
 namespace armazem::http {
 
+// A list assembles paged collections up to this size, so it does not read 64 MiB of each long queue.
+inline constexpr std::size_t listed_collection_bytes_max = limits::value_bytes_default;
+
 // What the handlers work with. All must outlive the requests. Tests set only what they need.
 struct Services {
   Reader* reader = nullptr;
@@ -46,7 +49,6 @@ struct Services {
   WaiterCounts* waiters = nullptr;
   HybridClock* clock = nullptr;
   std::size_t value_bytes_max = limits::value_bytes_default;
-  std::size_t listed_collection_bytes_max = value_bytes_max;  // A list assembles paged collections up to this size.
   std::chrono::milliseconds store_timeout{5'000};
   MarkRestorePoint mark_restore_point = nullptr;
 };

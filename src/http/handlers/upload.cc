@@ -134,9 +134,6 @@ Task<std::optional<Problem>> add_part(const Services& services, const Request& r
         if (pieces.is_at_end()) co_return broken_upload();  // The earlier attempt had other members.
         break;
       case Answer::out_of_order: co_return broken_upload();
-      case Answer::store_too_old:
-        co_return Problem{"upgrade-unfinished",
-                          "the cluster stores large collections only after 'armazem migrate --finish'"};
       case Answer::writes_too_much:
         // Small members can lie in large pages. A large transaction delays all other writes, so it gets only one.
         if (step->is_large)

@@ -68,7 +68,6 @@ inline constexpr auto problems = std::to_array<ProblemInfo>({
     {"ttl-invalid", 400, "The time to live is not acceptable", false},
     {"unauthenticated", 401, "An API key is needed", false},
     {"unsupported-media-type", 415, "The content type is not acceptable", false},
-    {"upgrade-unfinished", 409, "The upgrade of the cluster is not finished", false},
     {"upload-broken", 409, "The part does not continue its upload", false},
     {"uri-too-long", 414, "The request target is too long", false},
     {"value-too-large", 413, "The value is too large", false},

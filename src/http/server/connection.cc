@@ -551,7 +551,7 @@ Task<void> Connection::send(std::string_view large_content) {
 Task<void> Connection::write_in_steps(std::string_view content) {
   enter(Phase::writing, context_.options.write_timeout);
   do {
-    const std::string_view step = content.substr(0, context_.options.write_step_bytes);
+    const std::string_view step = content.substr(0, Pace::step_bytes);
     content.remove_prefix(step.size());
     io::WriteAll write(socket_, out_, step);
     end_write(co_await write);

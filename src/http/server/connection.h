@@ -16,6 +16,7 @@
 #include "io/io_handle.h"
 #include "server/listener.h"
 #include "server/memory_wait.h"
+#include "server/pace.h"
 #include "server/read_buffer.h"
 
 namespace armazem::http {
@@ -112,7 +113,7 @@ class Connection final : public ClientConnection {
   MemoryShare body_share_;
   MemoryShare answer_share_;
   HeadScan scan_;
-  Pace body_pace_{context_.options.body_step_bytes};
+  Pace body_pace_;
   std::size_t read_in_a_row_bytes_ = 0;  // of bodies
   std::uint64_t received_body_bytes_ = 0;
   std::size_t unread_body_bytes_ = 0;  // The client of the last request may still send this much.

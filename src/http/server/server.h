@@ -15,7 +15,6 @@
 #include "monitoring/slow_requests.h"
 #include "server/listener.h"
 #include "server/memory_budget.h"
-#include "server/pace.h"
 
 namespace armazem::io {
 class ServerCertificate;
@@ -40,9 +39,6 @@ struct ServerOptions : ListenerOptions {
   std::chrono::milliseconds idle_timeout{75'000};  // between requests
   std::chrono::milliseconds write_timeout{30'000};  // for a client that does not read its answer
   std::chrono::milliseconds store_timeout{10'000};  // A write waits this long for those of closed connections.
-  // After this many bytes, the timeout of a body or an answer begins again, unless memory is short.
-  std::size_t body_step_bytes = Pace::default_step;
-  std::size_t write_step_bytes = Pace::default_step;
 };
 
 class Server final : public Protocol {

@@ -123,36 +123,16 @@ std::optional<Members> members_of(Call& call, Shape shape, std::size_t i) {
   return if_usable(call, Members(call.view, call.key(i), shape));
 }
 
-std::optional<List> list_of(Call& call, std::size_t i) {
-  if (call.writes && !takes_new_forms(call)) return std::nullopt;
-  return if_usable(call, List(call.view, call.key(i)));
-}
+std::optional<List> list_of(Call& call, std::size_t i) { return if_usable(call, List(call.view, call.key(i))); }
 
 std::optional<SortedSet> sorted_set_of(Call& call, std::size_t i) {
-  if (call.writes && !takes_new_forms(call)) return std::nullopt;
   return if_usable(call, SortedSet(call.view, call.key(i)));
 }
 
-std::optional<Stream> stream_of(Call& call, std::size_t i) {
-  if (call.writes && !takes_new_forms(call)) return std::nullopt;
-  return if_usable(call, Stream(call.view, call.key(i)));
-}
-
-bool takes_new_forms(Call& call) {
-  if (call.view.workspace().takes_new_forms()) return true;
-  call.fail_unlike_redis(
-      "ERR lists, sorted sets and streams can be written after the upgrade is finished: run 'armazem migrate --finish'");
-  return false;
-}
+std::optional<Stream> stream_of(Call& call, std::size_t i) { return if_usable(call, Stream(call.view, call.key(i))); }
 
 bool elements_fit(Call& call, Arguments elements) {
   return std::ranges::all_of(elements, [&call](std::string_view element) { return call.fits(element.size()); });
-}
-
-bool save(Call& call, Members& members) {
-  if (!call.fits(members.unpageable_bytes())) return false;
-  members.save();
-  return true;
 }
 
 void store_result(Call& call, Shape shape, Collection members) {
@@ -162,9 +142,8 @@ void store_result(Call& call, Shape shape, Collection members) {
   if (shape == Shape::set) {
     Members result(call.view, call.key(0), shape, Container::Start::empty);
     result.put(std::move(members));
-    if (!save(call, result)) return;
-  } else if (!takes_new_forms(call) ||
-             !add_members(call.view, call.key(0), shape, std::move(members), Container::Start::empty)) {
+    result.save();
+  } else if (!add_members(call.view, call.key(0), shape, std::move(members), Container::Start::empty)) {
     return;
   }
   if (count > 0) call.notify(shape == Shape::set ? events::set : events::sorted_set, in_lower_case(call.arguments[0]));
@@ -273,7 +252,7 @@ void remove_members(Call& call, Shape shape) {
   auto members = members_of(call, shape);
   if (!members) return;
   const std::size_t removed = members->erase(call.arguments.subspan(2));
-  if (!save(call, *members)) return;
+  members->save();
   if (removed > 0) shape == Shape::hash ? call.notify(events::hash, "hdel") : call.notify(events::set, "srem");
   call.reply.integer(removed);
 }

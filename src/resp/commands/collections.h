@@ -26,12 +26,8 @@ inline constexpr std::string_view must_be_positive = "ERR value is out of range,
 
 // ---- These have answered with an error if they return false or nullopt.
 
-// Checks that the store may hold lists, sorted sets and streams.
-[[nodiscard]] bool takes_new_forms(Call& call);
 // Checks each against --value-max.
 [[nodiscard]] bool elements_fit(Call& call, Arguments elements);
-// Before a cluster's upgrade is finished, --value-max still limits a whole hash or set.
-[[nodiscard]] bool save(Call& call, Members& members);
 // Replaces the command's first key, and answers with the number of members.
 void store_result(Call& call, Shape shape, Collection members);
 

@@ -76,7 +76,7 @@ std::optional<std::size_t> set_fields(Call& call) {
   for (std::size_t i = 2; i < call.arguments.size(); i += 2)
     given.push_back({call.arguments[i], call.arguments[i + 1]});
   const std::size_t added = fields->put(std::move(given));
-  if (!save(call, *fields)) return std::nullopt;
+  fields->save();
   call.notify(events::hash, "hset");
   return added;
 }
@@ -92,7 +92,7 @@ void hmset(Call& call) {
 bool set_field(Call& call, Members& fields, std::string_view value, std::string_view event) {
   if (!call.fits(call.arguments[2].size()) || !call.fits(value.size())) return false;
   fields.put({{call.arguments[2], value}});
-  if (!save(call, fields)) return false;
+  fields.save();
   call.notify(events::hash, event);
   return true;
 }

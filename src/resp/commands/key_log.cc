@@ -1,6 +1,6 @@
 #include "resp/commands/key_log.h"
 
-#include "core/logged_value.h"
+#include "core/collection.h"
 #include "resp/limits.h"
 
 namespace armazem::resp {

@@ -83,7 +83,6 @@ std::string_view guarded_name(std::string_view channel, std::string_view payload
 bool is_event_channel(std::string_view channel) noexcept { return after_database(channel, by_event_mark).has_value(); }
 
 void Call::publish_events(EventClasses kind, std::string_view event, std::size_t i) {
-  if (!view.workspace().takes_new_forms()) return;
   const auto publish = [this](std::string_view channel, std::string_view payload) {
     meter.add_work(channel.size() + payload.size());
     view.publish({ChannelKind::keyspace, channel, payload});

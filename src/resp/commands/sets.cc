@@ -17,7 +17,7 @@ void sadd(Call& call) {
   Collection given;
   for (const std::string_view name : call.arguments.subspan(2)) given.push_back({name});
   const std::size_t added = members->put(std::move(given));
-  if (!save(call, *members)) return;
+  members->save();
   if (added > 0) call.notify(events::set, "sadd");
   call.reply.integer(added);
 }
@@ -46,9 +46,8 @@ void smove(Call& call) {
   if (!source || !target) return;
   const bool found = source->find(call.arguments[3]).has_value();
   if (found && !call.names_one_key_twice()) {
-    // The target comes first. It may become too large, and then nothing has changed.
     const bool is_new = target->put({{call.arguments[3]}}) > 0;
-    if (!save(call, *target)) return;
+    target->save();
     source->erase(call.arguments.subspan(3));
     source->save();
     call.notify(events::set, "srem", 0);

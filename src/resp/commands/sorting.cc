@@ -164,7 +164,7 @@ std::optional<Collection> sorted_elements(Call& call, SortOptions options) {
 }
 
 void store_sorted(Call& call, const Collection& elements, const std::vector<std::string_view>& gets) {
-  if (!takes_new_forms(call) || !call.affords(elements.size() * gets.size())) return;
+  if (!call.affords(elements.size() * gets.size())) return;
   Collection values;
   for (const CollectionMember& element : elements) {
     for (const std::string_view pattern : gets) {

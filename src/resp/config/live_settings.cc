@@ -35,13 +35,10 @@ struct SettingWrite final : Transaction {
   std::optional<std::string> letters;
   SettingValues others;
   bool has_changed = false;
-  bool is_too_early = false;
   std::array<Observation, 2> records;
 
   void run(TransactionView& view) override {
     records[0].bytes = letters.value_or(std::string(view.get(0).bytes));
-    is_too_early = records[0].bytes != view.get(0).bytes && !view.workspace().takes_new_forms();
-    if (is_too_early) return;
     SettingValues all = others;
     all.merge(settings_in(view.get(1).bytes));
     records[1].bytes.clear();
@@ -69,7 +66,7 @@ EventClasses LiveSettings::notified() const noexcept {
   return (now & events::all) != 0 && (now & (events::by_key | events::by_event)) != 0 ? now : 0;
 }
 
-Task<Result<bool>> LiveSettings::change(SettingValues changed, Deadline deadline) {
+Task<Result<void>> LiveSettings::change(SettingValues changed, Deadline deadline) {
   const auto write = std::make_shared<SettingWrite>();
   write->keys = setting_keys();
   if (auto classes = changed.extract(std::string(notification_setting))) write->letters = classes.mapped();
@@ -77,13 +74,12 @@ Task<Result<bool>> LiveSettings::change(SettingValues changed, Deadline deadline
   if (write->letters || !write->others.empty()) {
     const Result<Transactor::Done> done = co_await transactor_.write(write, deadline);
     if (!done) co_return fail(done.error());
-    if (write->is_too_early) co_return false;
     adopt(write->records);
     if (is_shared_ && write->has_changed) co_await sleep_until(MonotonicClock::now() + setting_spread_time);
   }
   const MutexLock lock(mutex_);
   take(changed);
-  co_return true;
+  co_return Result<void>();
 }
 
 Task<void> LiveSettings::refresh() {

@@ -38,8 +38,7 @@ class LiveSettings {
   }
 
   // Changes all of them or none. Then it waits until the other processes have had the time to read them.
-  // Returns false for new classes of events while the upgrade of a cluster is not finished.
-  Task<Result<bool>> change(SettingValues changed, Deadline deadline);
+  Task<Result<void>> change(SettingValues changed, Deadline deadline);
 
   // Whether to call `refresh`: until it has succeeded once, and then regularly if the store is shared.
   [[nodiscard]] bool due(MonotonicTime now) const noexcept { return now >= next_refresh_; }

@@ -35,8 +35,8 @@ constexpr std::size_t claimed_step_bytes = std::size_t{64} << 10;
 // A command that gathers or sorts members keeps about this much for each.
 constexpr std::size_t gathered_member_bytes = 96;
 
-std::string time_limit_text(std::chrono::milliseconds time, std::string_view condition = {}) {
-  return std::to_string(time.count()) + " ms of processor time" + std::string(condition) + " (--script-time)";
+std::string time_limit_text(std::chrono::milliseconds time) {
+  return std::to_string(time.count()) + " ms of processor time (--script-time)";
 }
 
 std::size_t lua_bytes_in(std::chrono::milliseconds time) noexcept {
@@ -111,7 +111,8 @@ bool CostMeter::check_time() noexcept {
   } else if (since(first_script_begun_) > time.total) {
     exceed(time_limit_text(time.total));
   } else if (phase_ == Phase::script && since(phase_begun_) > time.without_command) {
-    exceed(time_limit_text(time.without_command, " without a command"));
+    exceed(std::to_string(time.without_command.count()) +
+           " ms of processor time without a command (--script-time-between-commands)");
   }
   return check_work(0);
 }
@@ -140,7 +141,7 @@ bool CostMeter::affords_block(double bytes) noexcept {
   const std::size_t most =
       std::max({ordinary::block_bytes_max, limits_.value_bytes_max, lua_bytes_in(limits_.time.total)});
   if (!limits_.is_large || bytes > static_cast<double>(most + lua_header_bytes)) {
-    exceed(std::to_string(most) + " bytes for one string or table (--script-time)");
+    exceed(std::to_string(most) + " bytes for one string or table (--script-time-between-commands)");
   }
   return goes_on();
 }

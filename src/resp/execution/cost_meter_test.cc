@@ -53,7 +53,8 @@ TEST_F(CostMeterTest, AScriptEndsAfterTwoSecondsWithoutACommand) {
   meter_.begin_script();
   EXPECT_TRUE(compute(2'000));
   EXPECT_FALSE(compute(1));
-  EXPECT_THAT(meter_.error(), testing::HasSubstr("2000 ms of processor time without a command (--script-time)"));
+  EXPECT_THAT(meter_.error(),
+              testing::HasSubstr("2000 ms of processor time without a command (--script-time-between-commands)"));
 }
 
 TEST_F(CostMeterTest, TheScriptsOfAUnitHaveAMinuteIfTheyCallCommands) {

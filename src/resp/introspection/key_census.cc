@@ -1,7 +1,6 @@
 #include "resp/introspection/key_census.h"
 
 #include <algorithm>
-#include <limits>
 #include <utility>
 
 namespace armazem::resp {
@@ -9,11 +8,8 @@ namespace {
 
 // A database is small up to here. A page has 1,000 keys, and the embedded store reads their values, too.
 constexpr std::size_t small_database_pages_max = 10;
-constexpr std::uint64_t small_database_bytes_max = std::uint64_t{3} << 20;
-constexpr std::uint64_t thorough_database_bytes_max = std::uint64_t{32} << 20;
+constexpr std::uint64_t small_database_bytes_max = std::uint64_t{32} << 20;
 constexpr std::size_t census_page_bytes_max = std::size_t{1} << 20;
-// After this much, a quick refresh leaves all further databases to the background.
-constexpr std::uint64_t refresh_bytes_max = std::uint64_t{6} << 20;
 // After this time, a refresh reads only one page of each further database.
 constexpr std::chrono::milliseconds refresh_time_max{500};
 // Libraries send a plain INFO when they connect, and some give up after a few seconds.
@@ -40,11 +36,11 @@ ListRequest census_request(std::string prefix) {
 
 }  // namespace
 
-bool KeyCensus::Walk::exceeds(Effort effort) const noexcept {
+bool KeyCensus::Walk::is_large() const noexcept {
   const std::size_t needed_pages = pages + (count.is_complete ? 0 : 1);
   if (needed_pages > small_database_pages_max || count.keys > small_database_pages_max * limits::scan_entries_max)
     return true;
-  return effort == Effort::quick ? read_bytes > small_database_bytes_max : value_bytes > thorough_database_bytes_max;
+  return value_bytes > small_database_bytes_max;
 }
 
 // Returns false if the store has failed.
@@ -61,7 +57,6 @@ Task<bool> KeyCensus::count_page(Walk& walk, Deadline deadline) {
     walk.count.expiry_sum_ms += static_cast<double>(entry.record.expires_at_ms.value_or(0));
     walk.value_bytes += entry.value_bytes;
   }
-  walk.read_bytes += page->read_bytes;
   walk.position = std::move(page->next_after);
   walk.count.is_complete = !walk.position || !is_in_redis_database(walk.database, *walk.position);
   if (page->read_bytes < census_page_bytes_max) ++walk.pages;
@@ -76,24 +71,18 @@ bool KeyCensus::publish(const Walk& walk) {
   Database& database = databases_[static_cast<std::size_t>(walk.database)];
   if (walk.count.begun < database.flushed) return false;
   if (database.count && database.count->is_complete && walk.count.begun < database.count->begun) return false;
-  const bool knew_less = !database.is_large || !database.count || database.count->keys < walk.count.keys;
+  const bool knew_less = !database.is_for_background || !database.count || database.count->keys < walk.count.keys;
   if (walk.count.is_complete || knew_less) database.count = walk.count;
-  database.is_very_large = walk.exceeds(Effort::thorough) || (database.is_very_large && !walk.count.is_complete);
-  database.is_large = !walk.count.is_complete || walk.exceeds(Effort::quick) || database.is_very_large;
+  database.is_large = walk.is_large() || (database.is_large && !walk.count.is_complete);
+  database.is_for_background = database.is_large || !walk.count.is_complete;
   if (walk.count.is_complete) database.rests_until = time_.now() + pause_after_count * walk.busy;
   return true;
-}
-
-void KeyCensus::leave_to_background(int database) {
-  const MutexLock lock(mutex_);
-  Database& left = databases_[static_cast<std::size_t>(database)];
-  left.is_large = left.is_wanted = true;
 }
 
 void KeyCensus::note_flush(int database) {
   const MutexLock lock(mutex_);
   Database& emptied = databases_[static_cast<std::size_t>(database)];
-  emptied.is_large = emptied.is_very_large = false;
+  emptied.is_large = emptied.is_for_background = false;
   emptied.rests_until = MonotonicTime::min();
   emptied.flushed = last_flush_ = time_.now();
 }
@@ -120,20 +109,19 @@ void KeyCensus::want_all() {
 
 // ---- while a client waits
 
-Task<void> KeyCensus::refresh(Effort effort, Deadline deadline) {
+Task<void> KeyCensus::refresh(Deadline deadline) {
   const MonotonicTime asked = time_.now();
   Line::Places place(refreshing_, 1);
   co_await place.free();
-  if (has_refreshed_since(asked) && last_effort_ >= effort) co_return;
-  last_effort_ = effort;
+  if (has_refreshed_since(asked)) co_return;
   const MonotonicTime begun = time_.now();
   note_refresh(std::nullopt, MonotonicTime::max());
-  co_await count_small_databases(effort, deadline);
+  co_await count_small_databases(deadline);
   const MonotonicTime now = time_.now();
   note_refresh(begun, now + std::clamp(pause_after_count * (now - begun), recent_time_min, recent_time_max));
 }
 
-Task<void> KeyCensus::refresh_briefly(Effort effort, std::chrono::milliseconds store_timeout) {
+Task<void> KeyCensus::refresh_briefly(std::chrono::milliseconds store_timeout) {
   Executor& executor = co_await this_executor();
   OneShot<bool> released;
   bool is_served = false;
@@ -142,15 +130,15 @@ Task<void> KeyCensus::refresh_briefly(Effort effort, std::chrono::milliseconds s
     waiters_.push_back({time_.now(), &released});
     is_served = std::exchange(serves_waiters_, true);
   }
-  if (!is_served) refreshes_.start(executor, refresh_for_waiters(effort, store_timeout));
+  if (!is_served) refreshes_.start(executor, refresh_for_waiters(store_timeout));
   co_await released.value();
 }
 
 // A refresh serves only those who asked before it began, because it may miss what the others have written.
-Task<void> KeyCensus::refresh_for_waiters(Effort effort, std::chrono::milliseconds store_timeout) {
+Task<void> KeyCensus::refresh_for_waiters(std::chrono::milliseconds store_timeout) {
   for (bool goes_on = true; goes_on;) {
     const MonotonicTime begun = time_.now();
-    co_await refresh(effort, Deadline::after(begun, store_timeout));
+    co_await refresh(Deadline::after(begun, store_timeout));
     Wakeups woken;
     const MutexLock lock(mutex_);
     release_waiters(begun, woken);
@@ -164,41 +152,30 @@ void KeyCensus::release_waiters(MonotonicTime asked_until, Wakeups& woken) {
   }
 }
 
-Task<void> KeyCensus::count_small_databases(Effort effort, Deadline deadline) {
-  const std::uint64_t bytes_max =
-      effort == Effort::quick ? refresh_bytes_max : std::numeric_limits<std::uint64_t>::max();
+Task<void> KeyCensus::count_small_databases(Deadline deadline) {
   const MonotonicTime begun = time_.now();
-  std::uint64_t read_bytes = 0;
-  const std::optional<std::array<bool, redis_databases>> is_used = co_await find_used_databases(read_bytes, deadline);
+  const std::optional<std::array<bool, redis_databases>> is_used = co_await find_used_databases(deadline);
   if (!is_used) co_return;
   for (int database = 0; database < redis_databases; ++database) {
-    if (is_too_large(database, effort)) continue;
+    if (is_too_large(database)) continue;
     Walk walk{database, {.begun = begun, .is_complete = !(*is_used)[static_cast<std::size_t>(database)]}};
-    if (!walk.count.is_complete && read_bytes >= bytes_max) {
-      leave_to_background(database);
-      continue;
-    }
     for (bool goes_on = true; goes_on && !walk.count.is_complete;) {
       const bool has_answered = co_await count_page(walk, deadline);
       if (!has_answered) co_return;
-      goes_on =
-          !walk.exceeds(effort) && read_bytes + walk.read_bytes < bytes_max && time_.now() < begun + refresh_time_max;
+      goes_on = !walk.is_large() && time_.now() < begun + refresh_time_max;
     }
-    read_bytes += walk.read_bytes;
     publish(walk);
   }
 }
 
 // The prefixes of the databases other than 0 differ only in a number before their last character.
-Task<std::optional<std::array<bool, redis_databases>>> KeyCensus::find_used_databases(std::uint64_t& read_bytes,
-                                                                                      Deadline deadline) {
+Task<std::optional<std::array<bool, redis_databases>>> KeyCensus::find_used_databases(Deadline deadline) {
   const std::string first = redis_database_prefix(1);
   ListRequest request = census_request(redis_databases_prefix());
   request.delimiter = first.back();
   request.prefixes_only = true;
   const Result<ListPage> page = co_await lister_.page(std::move(request), deadline);
   if (!page) co_return std::nullopt;
-  read_bytes += page->read_bytes;
   std::array<bool, redis_databases> is_used{};
   for (int database = 0; database < redis_databases; ++database) {
     const bool is_listed = std::ranges::count(page->prefixes, redis_database_prefix(database)) > 0;
@@ -207,10 +184,9 @@ Task<std::optional<std::array<bool, redis_databases>>> KeyCensus::find_used_data
   co_return is_used;
 }
 
-bool KeyCensus::is_too_large(int database, Effort effort) const {
+bool KeyCensus::is_too_large(int database) const {
   const MutexLock lock(mutex_);
-  const Database& known = databases_[static_cast<std::size_t>(database)];
-  return effort == Effort::quick ? known.is_large : known.is_very_large;
+  return databases_[static_cast<std::size_t>(database)].is_large;
 }
 
 // During the first refresh there is nothing to give yet, and one that began before a flush is void.
@@ -240,7 +216,7 @@ void KeyCensus::tick(TaskScope& scope, MonotonicTime now) {
     if (now < next_turn_) return;
     for (std::size_t i = 0; i < walks_.size(); ++i) {
       Database& database = databases_[i];
-      if (walks_[i] || !database.is_large || !database.is_wanted || now < database.rests_until) continue;
+      if (walks_[i] || !database.is_for_background || !database.is_wanted || now < database.rests_until) continue;
       database.is_wanted = false;
       walks_[i] = Walk{static_cast<int>(i), {.begun = now}};
     }

@@ -38,12 +38,10 @@ class KeyCensus {
   // Both must outlive the census.
   KeyCensus(Lister& lister, const TimeSource& time) noexcept : lister_(lister), time_(time) {}
 
-  // Libraries send a plain INFO when they connect, so --redis-quick-info lets it read little.
-  enum class Effort : std::uint8_t { quick, thorough };
   // Counts the small databases again. Concurrent calls share the work. If the store fails, the old counts stay.
-  Task<void> refresh(Effort effort, Deadline deadline);
+  Task<void> refresh(Deadline deadline);
   // It is the same, but returns after about a second, and the refresh then goes on alone.
-  Task<void> refresh_briefly(Effort effort, std::chrono::milliseconds store_timeout);
+  Task<void> refresh_briefly(std::chrono::milliseconds store_timeout);
   // Whether a client that did not ask for the keyspace by name should get the counts as they are.
   [[nodiscard]] bool is_recent() const;
   // It also asks for a new count of the large databases whose count is old for their size.
@@ -64,15 +62,14 @@ class KeyCensus {
     std::optional<std::string> position = {};
     std::size_t pages = 0;  // Those that large values have cut short do not count.
     std::uint64_t value_bytes = 0;
-    std::uint64_t read_bytes = 0;
     MonotonicClock::duration busy = {};
 
-    [[nodiscard]] bool exceeds(Effort effort) const noexcept;
+    [[nodiscard]] bool is_large() const noexcept;
   };
   struct Database {
     std::optional<Count> count;
-    bool is_large = false;  // The background counts it, and a quick refresh does not.
-    bool is_very_large = false;  // A thorough one does not count it either.
+    bool is_large = false;  // A refresh does not count it.
+    bool is_for_background = false;  // It is large, or the last refresh had no time for it.
     bool is_wanted = false;
     MonotonicTime rests_until = MonotonicTime::min();
     MonotonicTime flushed = MonotonicTime::min();
@@ -85,15 +82,13 @@ class KeyCensus {
 
   Task<bool> count_page(Walk& walk, Deadline deadline);
   // It may name databases that are empty.
-  Task<std::optional<std::array<bool, redis_databases>>> find_used_databases(std::uint64_t& read_bytes,
-                                                                             Deadline deadline);
-  Task<void> count_small_databases(Effort effort, Deadline deadline);
-  Task<void> refresh_for_waiters(Effort effort, std::chrono::milliseconds store_timeout);
+  Task<std::optional<std::array<bool, redis_databases>>> find_used_databases(Deadline deadline);
+  Task<void> count_small_databases(Deadline deadline);
+  Task<void> refresh_for_waiters(std::chrono::milliseconds store_timeout);
   void release_waiters(MonotonicTime asked_until, Wakeups& woken) REQUIRES(mutex_);
   Task<void> take_turn();
   bool publish(const Walk& walk);
-  void leave_to_background(int database);
-  [[nodiscard]] bool is_too_large(int database, Effort effort) const;
+  [[nodiscard]] bool is_too_large(int database) const;
   [[nodiscard]] bool has_refreshed_since(MonotonicTime time) const;
   void note_refresh(std::optional<MonotonicTime> ended_one_begun, MonotonicTime recent_until);
   [[nodiscard]] bool has_walks() const noexcept;
@@ -101,7 +96,6 @@ class KeyCensus {
   Lister& lister_;
   const TimeSource& time_;
   Line refreshing_{1};
-  Effort last_effort_ = Effort::quick;  // It belongs to the holder of that line.
 
   // These three belong to the executor of `tick`.
   std::array<std::optional<Walk>, redis_databases> walks_;

@@ -31,9 +31,6 @@
 
 namespace armazem::resp {
 
-inline constexpr std::string_view upgrade_before_messages =
-    "ERR messages can be published after the upgrade is finished: run 'armazem migrate --finish'";
-
 // Why the server disconnects a subscriber.
 enum class Closing : std::uint8_t { slow, permission, patterns, gap };
 

@@ -65,8 +65,6 @@ struct SubscriberCounts::Update final : Transaction {
   bool is_written = false;
 
   void run(TransactionView& view) override {
-    is_written = false;
-    if (!view.workspace().takes_new_forms()) return;
     std::vector<std::string_view> gone;
     for (const auto& [field, count] : counts) {
       if (count == 0) gone.emplace_back(field);

@@ -47,7 +47,6 @@ struct Services {
   std::chrono::milliseconds store_timeout{10'000};
   TimeLimits script_time = {};
   bool may_flush_database_0 = false;
-  bool has_quick_info = false;
   MarkRestorePoint mark_restore_point = nullptr;
   bool shows_outage_as_restart = false;
   const FlushRelay* flush_relay = nullptr;  // Only a SQL store has one.

@@ -113,10 +113,9 @@ Task<std::optional<std::string>> change_settings(Session& session, SettingValues
   session.identity.log_operation("config set");
   LiveSettings& settings = session.services.broker->settings();
   const SettingValues before = settings.values();
-  const Result<bool> done =
+  const Result<void> done =
       co_await call_store(session, [&](Deadline until) { return settings.change(changed, until); }, retry);
   if (!done) co_return store_error(session, done.error());
-  if (!*done) co_return std::string(upgrade_before_messages);
   for (const auto& [name, value] : changed) {
     if (before.contains(name) || name == notification_setting || name == timeout_setting) continue;
     log::info("this setting of CONFIG SET has no effect here", {{"setting", name}});
@@ -136,9 +135,6 @@ void config_get(Session& session, Arguments arguments, Reply& reply) {
     if (const auto value = present_value(session, all, name)) all.emplace(name, *value);
   }
   std::vector<std::pair<std::string_view, std::string_view>> settings(all.begin(), all.end());
-  // Programs for 0.5.0 may read the values by their position.
-  std::ranges::stable_partition(settings,
-                                [](const auto& one) { return one.first != "dbfilename" && one.first != "dir"; });
   std::erase_if(settings, [&](const auto& setting) {
     return std::ranges::none_of(patterns, [&](std::string_view pattern) {
       return matches_pattern(in_lower_case(excerpt(pattern)), setting.first);

@@ -258,13 +258,12 @@ Task<void> count_keys_for_info(Session& session, Arguments arguments) {
   const bool is_named = names_section(arguments, "keyspace");
   const bool needs_counts = is_named || (asks_for_default(arguments) && !census.is_recent());
   if (!needs_counts || !may_see_figures(reader_of(session))) co_return;
-  using Effort = KeyCensus::Effort;
   const std::chrono::milliseconds timeout = session.services.transactor.store_timeout();
   if (is_named) {
-    co_await census.refresh(Effort::thorough, Deadline::after(MonotonicClock::now(), timeout));
+    co_await census.refresh(Deadline::after(MonotonicClock::now(), timeout));
     census.want_all();
   } else {
-    co_await census.refresh_briefly(session.services.has_quick_info ? Effort::quick : Effort::thorough, timeout);
+    co_await census.refresh_briefly(timeout);
   }
 }
 

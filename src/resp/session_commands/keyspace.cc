@@ -114,8 +114,8 @@ Task<void> scan(Session& session, Arguments arguments, Reply& reply) {
   const Result<std::string> after = co_await position_of(session, *given);
   if (!after) co_return reply.error(store_error(session, after.error()));
   KeyPages::Options page{session.database, needs::sight, literal_beginning(options->pattern), *after};
-  // Programs for 0.4.0 may read only the first page, so large values do not end it.
-  if (*given == 0 && !session.services.has_quick_info) page.read_bytes_max = std::numeric_limits<std::size_t>::max();
+  // Programs may read only the first page, so large values do not end it.
+  if (*given == 0) page.read_bytes_max = std::numeric_limits<std::size_t>::max();
   KeyPages pages(session, std::move(page));
   // Some programs scan only once, with a large COUNT. Those that follow the cursor rely on the pages of 0.5.0.
   const std::size_t count = *given == 0 ? options->count.value_or(0) : 0;
@@ -181,8 +181,7 @@ Task<void> keys(Session& session, Arguments arguments, Reply& reply) {
   const Result<Walked> walked = co_await walk_keys(session, walk);
   if (!walked) co_return reply.error(store_error(session, walked.error()));
   if (!walked->is_complete) {
-    co_return reply.error(
-        note_refusal("ERR too many keys for KEYS within --memory-budget or --answer-bytes; use SCAN"));
+    co_return reply.error(note_refusal("ERR too many keys for KEYS within --memory-budget; use SCAN"));
   }
   walked->answer(reply);
 }

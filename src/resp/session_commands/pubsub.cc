@@ -61,7 +61,6 @@ void publish(Call& call) {
   const std::string_view channel = call.arguments[1];
   if (channel.size() > channel_bytes_max) return call.fail_unlike_redis(long_channel_error());
   if (!call.fits(call.arguments[2].size())) return;
-  if (!call.view.workspace().takes_new_forms()) return call.fail_unlike_redis(std::string(upgrade_before_messages));
   call.view.publish({is_sharded ? ChannelKind::sharded : ChannelKind::plain, channel, call.arguments[2]});
   std::size_t work = 0;
   call.reply.integer(call.broker->receivers(channel, is_sharded, work));

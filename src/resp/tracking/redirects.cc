@@ -27,7 +27,6 @@ struct InternalMessage final : Transaction {
   std::string payload;
 
   void run(TransactionView& view) override {
-    if (!view.workspace().takes_new_forms()) return;
     view.publish({ChannelKind::internal, channel, payload});
     view.commit();
   }

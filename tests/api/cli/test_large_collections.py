@@ -281,7 +281,7 @@ def test_an_export_of_a_busy_list_is_of_one_moment(target: Server) -> None:
 
 
 def test_a_busy_list_that_needs_several_snapshots_is_whole_or_an_error(start_server: Start) -> None:
-    server = start_server(*OPTIONS, "--answer-bytes", "1MiB")
+    server = start_server(*OPTIONS, "--memory-budget", "32MiB")
     with rotating_list(server):
         done = command("get", server, "q")
     if done.code == 0:

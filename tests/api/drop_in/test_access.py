@@ -46,18 +46,18 @@ def test_a_variable_of_bitnami(volume: Volume, prefix: str, setting: str) -> Non
     assert name in said and "ARMAZEM_WITHOUT_KEYS" in said and not list(volume.path.iterdir())
 
 
-@pytest.mark.parametrize("word", ["0", "no", "False", ""])
-def test_only_a_yes_opens_the_port(volume: Volume, word: str) -> None:
+@pytest.mark.parametrize("address", ["0.0.0.0", "127.0.0.1"])
+@pytest.mark.parametrize("word", ["0", "no", "False", "", "1", "yes", "TRUE", '"true"', "true "])
+def test_without_keys_is_true_or_false(volume: Volume, word: str, address: str) -> None:
     volume.prefix = ["unshare", "-rn"]
-    assert "--without-keys" in volume.refusal("--bind", "0.0.0.0", ARMAZEM_WITHOUT_KEYS=word)
-    variables = {"ARMAZEM_WITHOUT_KEYS": word, "ARMAZEM_REDIS_IMAGE": "true", "REDIS_PASSWORD": "s3cret"}
+    assert "must be true or false" in volume.refusal("--bind", address, ARMAZEM_WITHOUT_KEYS=word)
+
+
+def test_only_true_opens_the_port(volume: Volume) -> None:
+    volume.prefix = ["unshare", "-rn"]
+    variables = {"ARMAZEM_WITHOUT_KEYS": "false", "ARMAZEM_REDIS_IMAGE": "true", "REDIS_PASSWORD": "s3cret"}
     assert "So everybody" in volume.refusal("--bind", "0.0.0.0", "--dir", str(volume.path), **variables)
-
-
-@pytest.mark.parametrize("word", ["1", "y", "TRUE", '"true"', "true ", "yes\r", "t", "true\n", "on # why"])
-def test_a_yes_that_0_5_0_took_still_opens_the_port(volume: Volume, word: str) -> None:
-    volume.prefix = ["unshare", "-rn"]
-    with volume.starting("--bind", "0.0.0.0", ARMAZEM_WITHOUT_KEYS=word):
+    with volume.starting("--bind", "0.0.0.0", ARMAZEM_WITHOUT_KEYS="true"):
         volume.wait_until_ready()
     assert "everybody who can reach the port" in volume.log()
 

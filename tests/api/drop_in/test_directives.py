@@ -80,10 +80,8 @@ def test_an_empty_variable_does_not_hide_a_directive(volume: Volume, name: str) 
 
 
 @pytest.mark.parametrize("value", ["300s", "-1", ""])
-def test_a_malformed_timeout_is_ignored_as_in_0_5_0(volume: Volume, value: str) -> None:
-    with volume.ours("--timeout", value) as redis:
-        assert redis("CONFIG", "GET", "timeout")[1] == b"0"
-    assert "timeout has no effect" in volume.log()
+def test_a_malformed_timeout_stops_the_start(volume: Volume, value: str) -> None:
+    assert "timeout: " in volume.refusal("--timeout", value)
 
 
 def test_a_password_that_would_be_ignored(volume: Volume) -> None:

@@ -13,7 +13,7 @@ from support.wait import until
 
 CONNECTIONS_MAX = 20
 MiB = 1024 * 1024
-INFLIGHT_BYTES = 2 * 1024 * 1024
+SMALL_BUDGET = ("--memory-budget", "32MiB")
 BODY_BYTES = 512 * 1024
 UPLOADS = 10
 LIVE = request_bytes("GET", "/health/live")
@@ -129,49 +129,10 @@ def test_one_address_leaves_connections_for_others(start_server):
             connection.close()
 
 
-def test_bytes_in_flight(start_server, make_client, key):
-    """More bodies than fit are under way at once. Whether a refusal comes at once or when its body is
-    through is the server's choice; how many are taken is not."""
-    server = start_server("--inflight-bytes", str(INFLIGHT_BYTES))
-    client = make_client(server)
-    uploads = {f"{key}-{number}": upload(server, f"{key}-{number}") for number in range(UPLOADS)}
-    try:
-        assert client.get(key).status == 404, "requests without a body are served at the cap"
-        inflight = fetch_metrics(server.address).value("armazem_http_inflight_body_bytes")
-        assert 0 < inflight <= INFLIGHT_BYTES
-        for connection in uploads.values():
-            connection.send(b"x")
-        answers = {name: connection.read() for name, connection in uploads.items()}
-    finally:
-        for connection in uploads.values():
-            connection.close()
-    taken = {name for name, answer in answers.items() if answer.status == 201}
-    for name in uploads.keys() - taken:
-        assert_problem(answers[name], 503, "overloaded")
-    assert 1 <= len(taken) <= INFLIGHT_BYTES // BODY_BYTES, f"{len(taken)} of {UPLOADS} bodies of {BODY_BYTES} bytes taken"
-    for name in uploads:
-        assert client.get(name).status == (200 if name in taken else 404)
-    until(lambda: fetch_metrics(server.address).value("armazem_http_inflight_body_bytes") == 0, 10, "bytes are given back")
-    assert client.put(key, b"x" * BODY_BYTES).status == 201
-
-
-def test_no_go_ahead_for_a_body_that_cannot_be_taken(start_server, key):
-    server = start_server("--inflight-bytes", str(INFLIGHT_BYTES))
-    uploads = [upload(server, key) for _ in range(INFLIGHT_BYTES // BODY_BYTES)]
-    try:
-        until(lambda: fetch_metrics(server.address).value("armazem_http_inflight_body_bytes") == INFLIGHT_BYTES, 10, "all is taken")
-        with RawConnection(server.address) as connection:
-            connection.send(request_bytes("PUT", path_of(key), {"Content-Length": str(BODY_BYTES), "Expect": "100-continue"}))
-            assert_problem(connection.read_one(), 503, "overloaded")
-    finally:
-        for connection in uploads:
-            connection.close()
-
-
 def test_what_never_fits_is_too_large(start_server, make_client, key):
-    """A body above --inflight-bytes is a 413, not a 503 that asks to try again. The largest value fits, in base64, too."""
+    """A body above the limit of a request is a 413, not a 503 that asks to try again. The largest value fits, in base64, too."""
     size = 4 << 20
-    client = make_client(start_server("--value-max", str(size), "--inflight-bytes", "1MiB"))
+    client = make_client(start_server("--value-max", str(size), *SMALL_BUDGET))
     assert client.put(key, bytes(size)).status == 201
     restore = {"op": "put", "key": key, "value_base64": base64.b64encode(bytes(size)).decode()}
     answer = client.request("POST", "/batch", {"Content-Type": "application/json"}, json.dumps({"operations": [restore]}).encode())
@@ -180,19 +141,9 @@ def test_what_never_fits_is_too_large(start_server, make_client, key):
     assert_problem(client.put_json_text(escaped), 413, "value-too-large")
 
 
-def test_a_chunked_body_of_almost_the_allowed_size(start_server, make_client):
-    """The limit of a batch is the client's part of --inflight-bytes here. What is read ahead must not count against it."""
-    client = make_client(start_server("--value-max", "100000", "--inflight-bytes", "64KiB"))
-    batch = b'{"operations":[]}'.ljust(195_000)
-    chunks = b"%x\r\n%s\r\n0\r\n\r\n" % (len(batch), batch)
-    with RawConnection(client.address) as connection:
-        answer = connection.exchange(request_bytes("POST", "/batch", {"Content-Type": "application/json", "Transfer-Encoding": "chunked"}, chunks))
-        assert answer.status == 200, answer
-
-
 def test_one_address_alone_may_use_half(start_server, key):
     """A load generator is one client: its uploads succeed while nobody else needs the memory."""
-    server = start_server("--value-max", "64KiB", "--inflight-bytes", "1MiB")
+    server = start_server("--value-max", "64KiB", *SMALL_BUDGET)
     uploads = [RawConnection(server.address) for _ in range(10)]
     try:
         for connection in uploads:
@@ -207,10 +158,10 @@ def test_one_address_alone_may_use_half(start_server, key):
 
 
 def test_bytes_of_clients_that_leave_are_given_back(start_server, make_client, key):
-    server = start_server("--inflight-bytes", str(INFLIGHT_BYTES))
+    server = start_server(*SMALL_BUDGET)
     with nothing_stored(server, key):
         for _ in range(3):
-            leaving = [upload(server, key) for _ in range(INFLIGHT_BYTES // BODY_BYTES)]
+            leaving = [upload(server, key) for _ in range(UPLOADS)]
             for connection in leaving:
                 connection.close()
             until(lambda: fetch_metrics(server.address).value("armazem_http_inflight_body_bytes") == 0, 10, "bytes are given back")
@@ -221,7 +172,7 @@ def test_bytes_of_clients_that_leave_are_given_back(start_server, make_client, k
 def test_answers_that_nobody_takes_are_bounded(start_server, make_client, key):
     """One client asks for much and reads nothing: another's large read is refused, and all else goes on."""
     size = 4 << 20
-    server = start_server("--value-max", str(size), "--answer-bytes", str(size))
+    server = start_server("--value-max", str(size), *SMALL_BUDGET)
     client = make_client(server)
     client.put(key, bytes(size))
     client.put(key + "-small", b"x")
@@ -244,15 +195,10 @@ def test_answers_that_nobody_takes_are_bounded(start_server, make_client, key):
 def test_the_largest_value_can_be_read_in_every_form(start_server, make_client, key):
     """JSON has the value in base64, which is a third longer."""
     size = 4 << 20
-    client = make_client(start_server("--value-max", str(size), "--answer-bytes", str(size)))
+    client = make_client(start_server("--value-max", str(size), *SMALL_BUDGET))
     value = b"\xff" * size
     assert client.put(key, value).status == 201
     assert client.get_raw(key).body == value
     assert base64.b64decode(client.get(key).json()["value_base64"]) == value
     lines = client.request("GET", "/store?values=base64", {"Accept": "application/x-ndjson"}).body.splitlines()
     assert json.loads(lines[-1]) == {"end": True, "entries": 1}
-
-
-def test_values_that_could_never_be_read_are_not_asked_for(owns_process):
-    code, printed = run_to_exit("serve", "--port", "0", "--store", "memory", "--value-max", "8MiB", "--answer-bytes", "4MiB")
-    assert code == 2 and "--answer-bytes" in printed and "--value-max" in printed, printed

@@ -209,7 +209,7 @@ def test_steps_shrink_among_large_members_and_may_be_repeated(small_client: Clie
 
 @pytest.mark.slow
 def test_a_snapshot_counts_the_memory_of_tiny_members(start_server: Start, make_client: Any) -> None:
-    server = start_server(*REDIS_PORT, "--answer-bytes", "8MiB", "--value-max", "64KiB")
+    server = start_server(*REDIS_PORT, "--memory-budget", "32MiB", "--value-max", "64KiB")
     with RespConnection(server.redis_address) as redis:
         redis.pipeline([("RPUSH", "list", *[b""] * 5000)] * 20)
     answer = make_client(server).request("GET", "/store?values=parts", {"Accept": "application/x-ndjson"})
@@ -245,7 +245,7 @@ def test_permissions(start_server: Start, make_client: Any, tmp_path: Path) -> N
 
 @pytest.mark.slow
 def test_parts_of_several_snapshots_within_a_small_budget(start_server: Start, make_client: Any) -> None:
-    server = start_server("--answer-bytes", "2MiB", "--value-max", "64KiB")
+    server = start_server("--memory-budget", "32MiB", "--value-max", "64KiB")
     client = make_client(server)
     members = sample("list", 3000, padding=1000)
     upload(client, "queue", "list", members)

@@ -23,7 +23,7 @@ P99_SECONDS = 0.05
 ATTACKERS = 4
 # At one request per second, a client must wait more than a minute after this batch.
 HUNDRED_READS = json.dumps({"operations": [{"op": "get", "key": f"k{n}"} for n in range(100)]}).encode()
-SMALL_LIMITS = ("--max-connections", "600", "--answer-bytes", "64MiB")
+SMALL_LIMITS = ("--max-connections", "600", "--memory-budget", "128MiB")
 
 
 class Client:

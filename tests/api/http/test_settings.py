@@ -10,7 +10,7 @@ pytestmark = pytest.mark.usefixtures("owns_process")
 BAD_FLAGS = [
     ("--no-such-flag",), ("--no-such-flag", "1"), ("--porrt", "0"), ("--port", "banana"), ("--port", "-1"), ("--port", "65536"), ("--port", "99999999999999999999"),
     ("--header-timeout", "banana"), ("--header-timeout", "-1s"), ("--header-timeout", "5 parsecs"), ("--idle-timeout", "1x"), ("--body-timeout", "s"),
-    ("--max-connections", "many"), ("--max-connections", "-5"), ("--max-connections", "1.5"), ("--inflight-bytes", "lots"), ("--value-max", "banana"), ("--value-max", "-1"),
+    ("--max-connections", "many"), ("--max-connections", "-5"), ("--max-connections", "1.5"), ("--memory-budget", "lots"), ("--value-max", "banana"), ("--value-max", "-1"),
     ("--value-max", "1XiB"), ("--store-reserve", "4MiBs"), ("--store", "no-such-store"), ("--log-format", "poetry"), ("--log-level", "loudest"),
 ]
 

@@ -159,7 +159,7 @@ def test_memory_is_counted_as_bytes_arrive(start_server: Start, connect_redis: C
 
 @pytest.mark.slow
 def test_unfinished_commands_cannot_take_all_memory(start_server: Start, connect_redis: Connect) -> None:
-    server = start_server(*REDIS_PORT, "--inflight-bytes", "32MiB")
+    server = start_server(*REDIS_PORT, "--memory-budget", "32MiB")
     senders, wire = [connect_redis(server) for _ in range(12)], encode("EXISTS", b"x" * 3 * MiB)
     for sender in senders:
         sender.send(wire[:-1])
@@ -174,7 +174,7 @@ def test_unfinished_commands_cannot_take_all_memory(start_server: Start, connect
     refused = [answer for answer in answers if answer != 0]
     assert refused
     for answer in refused:
-        assert_error(answer, "OOM", "--inflight-bytes")
+        assert_error(answer, "OOM", "--memory-budget")
 
 
 def test_a_command_has_its_time_but_an_idle_connection_stays(start_server: Start, connect_redis: Connect) -> None:
@@ -188,7 +188,7 @@ def test_a_command_has_its_time_but_an_idle_connection_stays(start_server: Start
 
 @pytest.mark.slow
 def test_what_waits_for_exec_is_counted(start_server: Start, connect_redis: Connect) -> None:
-    server = start_server(*REDIS_PORT, "--inflight-bytes", "32MiB")
+    server = start_server(*REDIS_PORT, "--memory-budget", "32MiB")
     redis = connect_redis(server)
     assert redis("MULTI") == "OK"
     answers = [redis("SET", "k", b"x" * 100_000) for _ in range(200)]
@@ -209,7 +209,7 @@ def test_watched_keys_are_counted(start_server: Start, connect_redis: Connect) -
 
 @pytest.mark.slow
 def test_unread_answers_are_bounded(start_server: Start, connect_redis: Connect) -> None:
-    server = start_server(*REDIS_PORT, "--answer-bytes", "64MiB", "--send-timeout", "500ms")
+    server = start_server(*REDIS_PORT, "--memory-budget", "32MiB", "--send-timeout", "500ms")
     other, deaf = connect_redis(server), connect_redis(server)
     assert other("SET", "large", b"x" * MiB) == "OK"
     assert deaf("PING") == "PONG"
@@ -226,7 +226,7 @@ def test_unread_answers_are_bounded(start_server: Start, connect_redis: Connect)
 
 @pytest.mark.slow
 def test_large_answers_wait_for_their_reader(start_server: Start, connect_redis: Connect) -> None:
-    server = start_server(*REDIS_PORT, "--answer-bytes", "64MiB")
+    server = start_server(*REDIS_PORT, "--memory-budget", "32MiB")
     redis, value = connect_redis(server), b"x" * MiB
     assert redis("SET", "large", value) == "OK"
     redis.send(encode("GET", "large") * 100)

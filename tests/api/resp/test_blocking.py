@@ -272,7 +272,7 @@ def test_a_waiter_keeps_no_memory_of_earlier_commands(start_server: Start, conne
 
 @pytest.mark.slow
 def test_waiters_count_against_their_clients_share(start_server: Start, connect_redis: Connect) -> None:
-    server = start_server(*REDIS_PORT, "--inflight-bytes", "16MiB")
+    server = start_server(*REDIS_PORT, "--memory-budget", "32MiB")
     many_keys = encode("BLPOP", *(f"queue-{number}" for number in range(2000)), 0)
     waiters = [connect_redis(server) for _ in range(12)]
 
@@ -284,7 +284,7 @@ def test_waiters_count_against_their_clients_share(start_server: Start, connect_
 
     refused = next(filter(is_refused, waiters))
     assert refused is not waiters[0]
-    assert_error(refused.read(), "OOM", "--inflight-bytes")
+    assert_error(refused.read(), "OOM", "--memory-budget")
     for waiter in waiters:
         waiter.close()
     until(lambda: held_bytes(server.address) == 0, 20, "the share is given back")

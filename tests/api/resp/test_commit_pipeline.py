@@ -29,7 +29,8 @@ def serve(start_server, make_client):
 
 def store_timeout(short):
     """ThreadSanitizer stops the server for seconds when it first looks up the names in a report that it suppresses."""
-    return "--store-timeout", "15s" if SLOW else short
+    time = "15s" if SLOW else short
+    return "--store-timeout", time, "--redis-store-timeout", time
 
 
 def commands(text):

@@ -211,13 +211,6 @@ def test_it_warns_below_its_minimum(mebibytes: int, warns: bool) -> None:
         assert ("too little memory" in server.log()) == warns
 
 
-def test_fit_has_fixed_limits(connect_redis: Connect) -> None:
-    with contained_server(128, "--memory-budget", "fit") as server:
-        redis = connect_redis(server)
-        assert len(largest_value(redis)) == MiB
-        assert_error(redis("DEL", *range(60_000)), "", "(--memory-budget)")
-
-
 def test_the_name_of_a_group_may_have_colons() -> None:
     with memory_group(1024) as parent, contextlib.ExitStack() as stack:
         group = parent / "a.slice:cri-containerd:b"

@@ -14,7 +14,7 @@ import pytest
 
 from support.metrics import fetch_metrics
 from support.resp import NULL_ARRAY, RespConnection, encode
-from support.resp_checks import REDIS_PORT, MiB, assert_error, is_error
+from support.resp_checks import REDIS_PORT, MiB, assert_error, is_error, store_timeouts
 from support.small_disk import small_disk
 from support.wait import SCALE, until
 from support.waiting import begin_wait, has_answer
@@ -214,7 +214,7 @@ def test_pops_pause_until_the_producers_stop(serve, connect_redis):
 
 @pytest.mark.slow
 def test_a_paused_pop_ends_with_an_error_and_never_with_nil(serve, connect_redis):
-    server = serve("--store-timeout", "1s")
+    server = serve(*store_timeouts("1s"))
     redis, waiting, endless = (connect_redis(server) for _ in range(3))
     with paused(server, redis):
         assert_error(redis("BRPOP", "jobs", 0.1), "TRYAGAIN", "pops are paused")
@@ -390,7 +390,7 @@ def test_so_does_a_large_one_whose_worker_keeps_copies_of_its_jobs(serve, disk, 
 
 
 def test_with_no_room_a_pop_says_so_and_keys_can_be_deleted(serve, disk, connect_redis):
-    server = serve("--store-timeout", "1s", free=None)
+    server = serve(*store_timeouts("1s"), free=None)
     server.stop()  # Now nothing is unflushed.
     leave_free(disk, 9 * MiB + MiB // 2)
     redis = connect_redis(server.start())
@@ -416,7 +416,7 @@ def test_a_job_returns_if_its_worker_briefly_had_no_room_to_note_it(serve, disk,
 
 @pytest.mark.parametrize("is_at_once", [False, True], ids=["in turn", "at once"])
 def test_pops_leave_room_for_all_jobs_that_are_out(serve, disk, connect_redis, is_at_once):
-    server = serve("--store-timeout", "1s", free=None, jobs=[os.urandom(MiB) for _ in range(30)])
+    server = serve(*store_timeouts("1s"), free=None, jobs=[os.urandom(MiB) for _ in range(30)])
     server.stop()
     leave_free(disk, 32 * MiB)
     server.start()

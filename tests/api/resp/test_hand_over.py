@@ -164,7 +164,7 @@ def test_a_client_that_does_not_take_its_answer_leaves_the_job(
 @pytest.mark.slow
 def test_client_kill_of_a_waiter_that_is_being_served_loses_no_job(start_server: Start, connect_redis: Connect) -> None:
     """The pause before the kill varies with the number of writes, so it comes before, during or after the pop."""
-    server = start_server(*REDIS_PORT, "--threads", "2")
+    server = start_server(*REDIS_PORT, "--threads", "3")
     redis = connect_redis(server)
     for number in range(30):
         worker = connect_redis(server)

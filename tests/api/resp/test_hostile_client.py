@@ -13,7 +13,7 @@ from support.resp_checks import REDIS_PORT, Connect, Start, signed_in
 pytestmark = pytest.mark.slow
 
 ATTACKS = {**OTHERS, **{name: SCRIPTS[name] for name in ("loop", "many-strings")}}
-SMALL_LIMITS = ("--threads", "1", "--inflight-bytes", "64MiB", "--answer-bytes", "64MiB", "--script-time", "20ms")
+SMALL_LIMITS = ("--threads", "1", "--memory-budget", "128MiB", "--script-time", "20ms")
 
 
 @pytest.mark.parametrize("name", ATTACKS)

@@ -11,7 +11,7 @@ from support.introspection import info, key_counts, numbers_in, parse_info
 from support.own_servers import own_database
 from support.pubsub import Sides, own_sides, subscribed
 from support.resp import RespConnection, encode
-from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error, fill, is_error
+from support.resp_checks import REDIS_PORT, Connect, MiB, Start, assert_error, fill, is_error, store_timeouts
 from support.server import Server
 from support.slow_disk import slow_reads
 from support.wait import until
@@ -21,7 +21,7 @@ DEFAULT_SECTIONS = ["Server", "Clients", "Memory", "Persistence", "Stats", "Repl
 
 @pytest.fixture(scope="module")
 def sides() -> Iterator[Sides]:
-    with own_sides("--threads", "2", "--redis-allow-flush", "--max-connections", "500") as made:
+    with own_sides("--threads", "3", "--redis-allow-flush", "--max-connections", "500") as made:
         yield made
 
 
@@ -177,7 +177,7 @@ def test_a_flush_ends_the_count_of_a_large_database(redis: RespConnection) -> No
 @pytest.mark.slow
 def test_dbsize_may_take_longer_than_one_call_to_the_store(start_server: Start, connect_redis: Connect) -> None:
     """After a restart the keys are on the disk. Its delays make each of the 30 pages take about 0.2 s."""
-    server = start_server(*REDIS_PORT, "--store-timeout", "4s")
+    server = start_server(*REDIS_PORT, *store_timeouts("4s"))
     with RespConnection(server.redis_address) as redis:
         redis("SELECT", 1)
         for batch in range(6):
@@ -236,7 +236,7 @@ def test_a_store_that_refuses_writes_shows(start_server: Start, connect_redis: C
 def test_a_flush_that_has_failed_leaves_the_counts(sides: Sides, connect_redis: Connect) -> None:
     if sides.is_one:
         pytest.skip("ARMAZEM_URL is not set: this test needs a SQL store")
-    flags = (*REDIS_PORT, "--redis-allow-flush", "--store-timeout", "3s")
+    flags = (*REDIS_PORT, "--redis-allow-flush", *store_timeouts("3s"))
     with own_database() as database, contextlib.closing(Server(*flags, "--store", database.url)) as server:
         redis = connect_redis(server.start())
         assert redis("SET", "a", 1) == "OK"

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from support.resp import encode
-from support.resp_checks import REDIS_PORT, MiB, fill, scan_pages, walk
+from support.resp_checks import REDIS_PORT, MiB, fill, scan_pages, store_timeouts, walk
 from support.slow_disk import failing_log_syncs, failing_syncs, slow_syncs
 from support.wait import until
 
@@ -74,7 +74,7 @@ def test_a_walk_ends_while_the_database_is_opened_again_and_again(start_server, 
 @pytest.mark.slow
 def test_a_walk_that_has_outlasted_the_store_timeout_begins_again_too(start_server, connect_redis):
     timeout = 2
-    server = start_server(*REDIS_PORT, "--store-timeout", f"{timeout}s")
+    server = start_server(*REDIS_PORT, *store_timeouts(f"{timeout}s"))
     redis, writer = connect_redis(server), connect_redis(server)
     costly_walk = ("KEYS", "*" + "a?" * 100 + "b")
     parts, seconds = 0, 0.0
@@ -145,7 +145,7 @@ def test_a_walk_keeps_its_moment_when_too_many_reads_wait(start_server, connect_
 @pytest.mark.slow
 @pytest.mark.parametrize("databases", [1, 40])
 def test_large_values_are_not_all_read(start_server, connect_redis, databases):
-    server = start_server(*REDIS_PORT, "--redis-quick-info")
+    server = start_server(*REDIS_PORT)
     redis = connect_redis(server)
     for number in range(200):
         redis.pipeline([("SELECT", number % databases), ("SET", number, os.urandom(400_000))])
@@ -191,14 +191,6 @@ def test_info_counts_again_after_a_flush_in_a_transaction(start_server, connect_
     until(lambda: b"db1:keys=12000," in redis("INFO", "keyspace"), 60, "the count", every=0.2)
     assert redis.pipeline([("MULTI",), ("FLUSHDB",), ("EXEC",)])[-1] == ["OK"]
     assert b"db1:" not in redis("INFO", "keyspace")
-
-
-def test_a_quick_info_leaves_the_keyspace_exact(start_server, connect_redis):
-    redis = connect_redis(start_server(*REDIS_PORT, "--redis-quick-info"))
-    redis.pipeline([*(("SET", number, b"x" * 100_000) for number in range(40)), ("INFO",)])
-    assert b"db0:keys=40," in redis("INFO", "keyspace")
-    redis("DEL", *range(5))
-    assert b"db0:keys=35," in redis("INFO", "keyspace")
 
 
 def test_a_cursor_of_another_database_begins_again(start_server, connect_redis):

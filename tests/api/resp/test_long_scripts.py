@@ -10,7 +10,7 @@ from support.api_keys import create
 from support.client import Client
 from support.metrics import fetch_metrics
 from support.resp import NULL, RespConnection, encode
-from support.resp_checks import REDIS_PORT, Connect, Start, assert_error, fill, log_lines, scan_pages, signed_in
+from support.resp_checks import REDIS_PORT, Connect, Start, assert_error, fill, log_lines, scan_pages, signed_in, store_timeouts
 from support.server import Server
 from support.wait import SCALE, until
 
@@ -25,7 +25,7 @@ def begin_working(server: Server, redis: RespConnection, evaluate: str = "EVAL",
 
 def test_reads_go_on_and_writers_wait(start_server: Start, connect_redis: Connect) -> None:
     timeout = 2 * SCALE
-    server = start_server(*REDIS_PORT, "--store-timeout", f"{int(1000 * timeout)}ms", "--threads", "1")
+    server = start_server(*REDIS_PORT, *store_timeouts(f"{int(1000 * timeout)}ms"), "--threads", "1")
     script, writer, reader = (connect_redis(server) for _ in range(3))
     fill(writer, ["count", *map(str, range(1500))])
     begin_working(server, script)

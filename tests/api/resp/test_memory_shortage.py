@@ -114,7 +114,7 @@ def test_messages_and_small_answers_pass_uploads(connect_redis: Connect) -> None
 
 def test_a_wait_ends_when_its_client_has_gone(connect_redis: Connect) -> None:
     value = b"v" * 2 * MiB
-    with contained_server(256, "--memory-budget", "fit") as server:  # One connection can fill that.
+    with contained_server(256, "--memory-budget", "102MiB") as server:  # One connection can fill that.
         holder = connect_redis(server)
         assert holder.pipeline([("SET", "large", value), ("MULTI",)]) == ["OK", "OK"]
         while held_bytes(server.address) < 75 * MiB:

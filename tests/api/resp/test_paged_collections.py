@@ -145,7 +145,7 @@ def test_a_dropped_transaction_leaves_the_pages_as_they_were(redis: RespConnecti
 def test_a_refusal_names_the_limit_and_the_remedy(
     start_server: Start, connect_redis: Connect, kind: str, command: list[Any], instead: str
 ) -> None:
-    redis = connect_redis(start_server(*REDIS_PORT, "--answer-bytes", "8MiB"))
+    redis = connect_redis(start_server(*REDIS_PORT, "--memory-budget", "32MiB"))
     for number in range(10):
         redis(*adding(kind, "large", [b"%02d" % number + b"x" * 1_000_000]))
     assert_error(redis(command[0], "large", *command[1:]), "ERR", "bytes", instead)

@@ -51,7 +51,7 @@ def test_it_needs_the_permission(start_server, connect_redis, tmp_path):
 
 
 def test_a_short_pipeline_sees_one_moment(start_server, connect_redis):
-    server = start_server(*REDIS_PORT, "--threads", "2")
+    server = start_server(*REDIS_PORT, "--threads", "3")
     writer, reader = connect_redis(server), connect_redis(server)
     with ThreadPoolExecutor(1) as pool:
         writing = pool.submit(lambda: [writer("MSET", "a", number, "b", number) for number in range(500)])

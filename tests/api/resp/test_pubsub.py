@@ -19,7 +19,7 @@ Listen = Callable[..., RespConnection]
 
 @pytest.fixture(scope="module")
 def sides() -> Iterator[Sides]:
-    with own_sides("--threads", "2") as made:
+    with own_sides("--threads", "3") as made:
         yield made
 
 
@@ -165,11 +165,11 @@ def test_bad_subscriptions_change_nothing(publisher: RespConnection) -> None:
 
 @pytest.mark.slow
 def test_subscriptions_count_against_the_share(start_server: Start, connect_redis: Connect) -> None:
-    server = start_server(*REDIS_PORT, "--inflight-bytes", "8MiB")
+    server = start_server(*REDIS_PORT, "--memory-budget", "32MiB")
     subscriber = subscribed(connect_redis(server), "PSUBSCRIBE", *(f"a{i}*" for i in range(200)))
     assert held_bytes(server.address) > 3 * MiB
-    assert_error(connect_redis(server)("PSUBSCRIBE", *(f"b{i}*" for i in range(200))), "OOM", "--inflight-bytes")
-    assert_error(subscriber("SUBSCRIBE", *range(10_000)), "OOM", "--inflight-bytes")
+    assert_error(connect_redis(server)("PSUBSCRIBE", *(f"b{i}*" for i in range(200))), "OOM", "--memory-budget")
+    assert_error(subscriber("SUBSCRIBE", *range(10_000)), "OOM", "--memory-budget")
     assert fetch_metrics(server.address).value("armazem_resp_subscriptions") == 200
     subscriber.send(encode("PUNSUBSCRIBE"))
     assert [subscriber.read()[2] for _ in range(200)] == list(range(199, -1, -1))
@@ -178,11 +178,11 @@ def test_subscriptions_count_against_the_share(start_server: Start, connect_redi
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("answer_bytes", "sent_mib"), [("256MiB", 48), ("8MiB", 20)], ids=["32 MiB", "share"])
+@pytest.mark.parametrize(("budget", "sent_mib"), [("256MiB", 48), ("32MiB", 20)], ids=["32 MiB", "share"])
 def test_a_subscriber_that_does_not_read_is_closed(
-    start_server: Start, connect_redis: Connect, answer_bytes: str, sent_mib: int
+    start_server: Start, connect_redis: Connect, budget: str, sent_mib: int
 ) -> None:
-    server = start_server(*REDIS_PORT, "--answer-bytes", answer_bytes)
+    server = start_server(*REDIS_PORT, "--memory-budget", budget)
     stuck, reading = (subscribed(connect_redis(server), "SUBSCRIBE", "news") for _ in range(2))
     stuck.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)
     publisher, payload = connect_redis(server), b"x" * (MiB // 32)
@@ -200,7 +200,7 @@ def test_a_subscriber_that_does_not_read_is_closed(
 @pytest.mark.slow
 def test_a_large_message_is_copied_only_within_the_share(start_server: Start, connect_redis: Connect) -> None:
     size, budget = 8 * MiB, 64 * MiB
-    server = start_server(*REDIS_PORT, "--threads", "1", "--value-max", "8MiB", "--answer-bytes", "64MiB")
+    server = start_server(*REDIS_PORT, "--threads", "1", "--value-max", "8MiB", "--memory-budget", "64MiB")
     stuck = [subscribed(connect_redis(server), "SUBSCRIBE", "news") for _ in range(16)]
     assert connect_redis(server)("PUBLISH", "news", b"x" * size) == len(stuck)
     # A subscriber has either the beginning of its copy, or the end of its connection.

@@ -159,7 +159,7 @@ def test_a_script_can_unpack_each_page_of_members(own_pair: Sides, connect_redis
 @pytest.mark.parametrize("scan", ADDING)
 def test_a_page_fits_the_limit_of_answers(connect_redis: Connect, scan: str) -> None:
     members = [b"%0200d" % number for number in range(15_000)]
-    with own_sides("--answer-bytes", "4MiB", "--value-max", "1MiB") as sides:
+    with own_sides("--memory-budget", "32MiB", "--value-max", "1MiB") as sides:
         redis = connect_redis(sides.sending)
         add(redis, scan, "large", members)
         for way in WAYS:

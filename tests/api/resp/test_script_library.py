@@ -36,7 +36,7 @@ def test_endless_work_exceeds_a_limit_and_its_writes_are_dropped(brief_redis, ke
 
 @pytest.mark.slow
 def test_an_answer_of_shared_maps_is_refused(start_server, connect_redis):
-    redis = connect_redis(start_server("--redis-port", "0", "--answer-bytes", "2MiB"))
+    redis = connect_redis(start_server("--redis-port", "0", "--memory-budget", "32MiB"))
     assert isinstance(redis("EVAL", SHARED_TABLES % "{map = {a = t, b = t}}" + "return t", 0), Error)
     assert redis("PING") == "PONG"
 

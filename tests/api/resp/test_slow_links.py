@@ -18,6 +18,10 @@ CHUNKED = b"PUT /store/chunked HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding:
 GET = b"GET /store/large?raw HTTP/1.1\r\nHost: localhost\r\n\r\n"
 
 
+def timeouts(time: str) -> tuple[str, ...]:
+    return "--body-timeout", time, "--send-timeout", time
+
+
 def offsets_within(size: int, seconds: float) -> Iterator[int]:
     begun = time.monotonic()
     for offset in range(0, size, PIECE):
@@ -48,8 +52,8 @@ def downloads(address: tuple[str, int], request: bytes, seconds: float) -> bool:
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("flags", "seconds", "finish"),
-    [((), 42, True), (("--body-timeout", "6s", "--send-timeout", "6s"), 16, False)],
-    ids=["by-default-each-mib-has-its-time", "a-flag-limits-the-whole"],
+    [((), 42, True), (timeouts("4s"), 10, True), (timeouts("100ms"), 30, False)],
+    ids=["by-default", "each-mib-has-the-given-time", "too-slow-for-the-given-time"],
 )
 def test_slow_transfers(start_server, connect_redis, flags, seconds, finish):
     server = start_server(*REDIS_PORT, "--value-max", "64MiB", *flags)
@@ -73,7 +77,7 @@ def test_slow_transfers(start_server, connect_redis, flags, seconds, finish):
 
 @pytest.mark.slow
 def test_slow_readers_get_no_further_time_while_others_are_refused(start_server, connect_redis, make_client):
-    server = start_server(*REDIS_PORT, "--value-max", "48MiB", "--answer-bytes", "96MiB")
+    server = start_server(*REDIS_PORT, "--value-max", "48MiB", "--memory-budget", "32MiB")
     assert connect_redis(server)("SET", "large", VALUE) == "OK"
     other = make_client(server)
     with ThreadPoolExecutor(4) as pool:

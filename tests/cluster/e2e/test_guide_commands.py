@@ -171,7 +171,6 @@ def test_migrate_and_dead_letters(cluster, shell):
     broken = shell.folder / "broken.toml"
     broken.write_text('queeu = "none"')
     shell.succeeds(guide("armazem migrate"), ARMAZEM_CONFIG=config)
-    assert "no upgrade is left" in shell.succeeds(guide("armazem migrate --finish"), ARMAZEM_CONFIG=config)
     assert "broken.toml" in shell.fails(guide("armazem migrate"), ARMAZEM_CONFIG=str(broken))
 
     listing = guide("armazem deadletters list")

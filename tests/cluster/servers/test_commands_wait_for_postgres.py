@@ -9,7 +9,7 @@ import pytest
 
 from support.own_servers import Database
 from support.resp import RespConnection, encode
-from support.resp_checks import REDIS_PORT, assert_error
+from support.resp_checks import REDIS_PORT, assert_error, store_timeouts
 from support.server import Server
 from support.wait import until
 
@@ -94,7 +94,7 @@ def test_a_client_that_closes_its_sending_side_at_once_waits_for_a_slow_commit(d
 
 @pytest.mark.parametrize(("flags", "word"), [((), "TRYAGAIN"), (("--redis-outage-as-restart",), "LOADING")])
 def test_the_store_stays_down(database: Database, flags: tuple[str, ...], word: str) -> None:
-    server = Server("--store", database.url, *REDIS_PORT, "--store-timeout", "1s", *flags)
+    server = Server("--store", database.url, *REDIS_PORT, *store_timeouts("1s"), *flags)
     with contextlib.closing(server), RespConnection(server.start().redis_address) as redis, no_primary(database):
         assert_error(redis("INCR", "count"), word)
         assert_error(redis("KEYS", "*"), word)

@@ -119,7 +119,7 @@ def test_a_queue_with_two_members(cluster: Cluster) -> None:
     await_repair(cluster, "quorum")
 
 
-def test_brokers_of_an_earlier_version_get_the_user_of_the_check(cluster: Cluster) -> None:
+def test_a_broker_without_the_user_of_the_check_is_unknown(cluster: Cluster) -> None:
     broker, user = cluster.components["rabbitmq-1"], f"/users/{redundancy_checks.MONITOR}"
     assert broker.api("GET", f"{user}/permissions") == []
     broker.api("DELETE", user)
@@ -129,7 +129,7 @@ def test_brokers_of_an_earlier_version_get_the_user_of_the_check(cluster: Cluste
         address = LOOPBACK, cluster.settings.ports.of("api", 1)
         until(lambda: fetch_metrics(address).value("armazem_redundancy_unknown", check="quorum"), SECONDS, "unknown", 1)
     finally:
-        cluster.migrate.run()
+        broker.api("PUT", user, {"password": cluster.settings.secret("rabbitmq-armazem"), "tags": "management"})
     code, text = status(cluster)
     assert code == 0, text
 

@@ -306,7 +306,6 @@ def test_all_apis_get_requests_when_earlier_workers_do_not_end(edge_before, monk
     apis = watched_apis()
     nginx = edge_before(*apis, shutdown_seconds=1)
     monkeypatch.setattr("cluster.nginx.RELOAD_SPARE_SECONDS", 0)
-    monkeypatch.setattr("cluster.nginx.TERMINATION_SECONDS", 1)
     frozen = nginx.workers()
     for worker in frozen:
         os.kill(worker, signal.SIGSTOP)

@@ -3,7 +3,7 @@
 from support.own_servers import Database
 from support.renewals import READS_BY_KEY, reads_that_miss
 from support.resp import NULL, RespConnection
-from support.resp_checks import REDIS_PORT, Start
+from support.resp_checks import REDIS_PORT, Start, store_timeouts
 from support.wait import until
 
 SLOW_RENEWALS = """
@@ -28,7 +28,7 @@ def test_no_read_misses_a_key_that_is_being_renewed(database: Database, start_se
 
 def test_an_expired_key_is_absent_while_the_database_is_read_only(database: Database, start_server: Start) -> None:
     # A write waits for this timeout before it is refused, and the default is a minute.
-    server = start_server(*REDIS_PORT, "--store", database.url, "--store-timeout", "4s")
+    server = start_server(*REDIS_PORT, "--store", database.url, *store_timeouts("4s"))
     with RespConnection(server.redis_address) as redis:
         until(lambda: redis("SET", "session", "1", "EX", 3600) == "OK", 30, "the tables are there")
         # The row has no place, so the sweep does not release it.

@@ -12,7 +12,7 @@ from support.wait import until
 
 WRITE_CONNECTIONS = 2
 # A Redis command waits for this timeout before it is refused, and the default is a minute.
-REFUSES_SOON = ("--store-timeout", "4s")
+REFUSES_SOON = ("--store-timeout", "4s", "--redis-store-timeout", "4s")
 WAITING = "SELECT count(*) FROM pg_stat_activity WHERE usename = 'armazem' AND wait_event = 'SyncRep'"
 LEASES = "SELECT count(*) FROM pg_stat_activity WHERE application_name LIKE 'armazem lease held %'"
 

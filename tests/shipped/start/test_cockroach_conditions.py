@@ -21,7 +21,7 @@ def test_the_conditions(
     render.render(deployment)
     nginx = {"service": "nginx", "name": "nginx", "state": "running", "health": None, "started": "now"}
     monkeypatch.setattr(status, "Compose", lambda _: SimpleNamespace(containers=lambda: [nginx]))
-    monkeypatch.setattr(status, "has_checks", lambda _: False)
+    monkeypatch.setattr(status, "ask_doctor", lambda _: [])
     for command in welcome, status.print_status:
         command(deployment)
         said = capsys.readouterr().out

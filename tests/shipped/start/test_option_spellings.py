@@ -1,20 +1,23 @@
-"""The ways to start a cluster accept each other's spellings."""
+"""The ways to start a cluster share one set of spellings."""
 
 import pytest
 
 from cluster import __main__ as native
 from containers import __main__ as containers
 
-NAMES = [("patroni",) * 3, ("cockroach",) * 3, ("single", "single", "postgres"), ("postgres", "single", "postgres")]
 
-
-@pytest.mark.parametrize(("store", "apis"), [("--sql", "--apis"), ("--store", "--api")])
-@pytest.mark.parametrize(("given", "of_native", "of_containers"), NAMES)
-def test_both_spellings_mean_the_same(store: str, apis: str, given: str, of_native: str, of_containers: str) -> None:
-    words = ["start", store, given, f"{apis}=2"]
+@pytest.mark.parametrize("store", ["patroni", "cockroach", "single"])
+def test_both_take_store_and_apis(store: str) -> None:
+    words = ["start", "--store", store, "--apis=2"]
     on_this_machine, in_containers = native.parse(words), containers.parse(words)
-    assert (on_this_machine.sql, on_this_machine.apis) == (of_native, 2)
-    assert (in_containers.store, in_containers.apis) == (of_containers, 2)
+    assert (on_this_machine.sql, on_this_machine.apis) == (store, 2)
+    assert (in_containers.store, in_containers.apis) == (store.replace("single", "postgres"), 2)
+
+
+def test_each_takes_the_spellings_of_its_guide() -> None:
+    assert native.parse(["start", "--sql", "single"]).sql == "single"
+    in_containers = containers.parse(["start", "--store", "postgres", "--api", "2"])
+    assert (in_containers.store, in_containers.apis) == ("postgres", 2)
 
 
 def test_without_them_the_defaults_apply() -> None:

@@ -98,11 +98,11 @@ def test_a_container_is_outdated_until_it_has_started_again(tmp_path: Path, depl
     containers = {name: {"service": name, "state": "running", "started": "Monday"} for name in deployment.services()}
 
     def start() -> None:
-        outdated.note(deployment, list(containers.values()), has_checks=True)
+        outdated.note(deployment, list(containers.values()))
         render.render(deployment)
 
     def verdict() -> str:
-        return "".join(map(str, outdated.risks(deployment, list(containers.values()), has_checks=True)))
+        return "".join(map(str, outdated.risks(deployment, list(containers.values()))))
 
     render.render(deployment)
     for disk in deployment.broker_disks().disks:

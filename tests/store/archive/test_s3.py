@@ -226,20 +226,6 @@ def test_a_directory_serves_only_when_no_copy_of_it_can_go_on(archive_at, idle_r
     delay = 0
 
 
-@pytest.mark.parametrize(("name", "status"), [("claim", 409), ("answer", 403)])
-def test_a_note_reaches_the_name_that_0_5_0_reads_after_passing_refusals(archive_at, name, status):
-    storage, refusals = CarelessStorage(None), [answer(status, b"<Error><Code>Passing</Code></Error>")] * 3
-    is_its_put = re.compile(rb"PUT \S+/armazem-%s " % name.encode()).match
-    archive = archive_at(lambda call: refusals.pop() if refusals and is_its_put(call) else storage(call))
-    server = archive.serve()
-    if name == "claim":
-        server.stop()
-        archive.serve("--restore-if-empty")
-    else:
-        storage.objects["x/armazem-claim"] = b"of 0.5.0"
-    until(lambda: f"x/armazem-{name}" in storage.objects, 60, "the note")
-
-
 def test_a_restore_waits_through_a_passing_error(archive_at):
     storage, failures = CarelessStorage(None), []
     archive = archive_at(lambda call: failures.pop() if failures and re.match(rb"GET \S+/x/", call) else storage(call))
