@@ -1,4 +1,4 @@
-"""What a server really uses for the settings whose default is `auto`, or a 0 that stands for a rule.
+"""What a server really uses for the settings whose default is `auto`.
 
 Each probe returns its findings by name. A name is the setting, a comma, and the conditions. `prefix` can run another
 program instead of today's.
@@ -180,4 +180,5 @@ PROBES: dict[Probe, set[str]] = {
     timeouts: {"body-timeout", "send-timeout", "store-timeout"},
 }
 # Nothing outside the server shows the bound of this filter. The pipeline changes only the speed.
-WITHOUT_PROBE = {"commit-pipeline", "key-filter"}
+# The retention follows the archive, and the reserve the disk, so the tests of archives and full disks examine them.
+WITHOUT_PROBE = {"commit-pipeline", "key-filter", "archive-keep", "store-reserve"}

@@ -12,7 +12,6 @@ from compatibility.recorded import FIXTURES, assert_entries, clock, expected_of,
 from compatibility.servers import armazem
 from support.api_keys import bearer, create
 from support.commands import finish, start, url_of
-from support.server import ROOT
 from support.resp import RespConnection
 from support.resp_checks import REDIS_PORT, assert_error
 from support.server import ROOT
