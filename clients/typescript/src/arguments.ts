@@ -6,7 +6,6 @@ export type Fields = Record<string, string>;
 /** Names that other stores and languages have, in lower case and without `_` or `-`, and what they are called here. */
 const synonyms: [RegExp, string][] = [
   [/keep/, 'keepTtl'],
-  [/expir/, 'expiries'],
   [/ttl|expir|^[ep]x$|maxage/, 'ttl'],
   [/absent|^nx$|nonematch|notexist|createonly/, 'ifAbsent'],
   [/version|match|etag|^cas$/, 'ifVersion'],
@@ -54,11 +53,12 @@ export function checkOptions(call: string, options: unknown, known: string[]): v
 
 /** Programs pass their whole configuration. With an address in it, settings of other subjects get only a warning. */
 export function checkStoreOptions(options: unknown): void {
-  const [call, known] = ['new Store()', ['url', 'apiKey', 'timeout', 'collectionsAsBytes']];
+  const [call, known] = ['new Store()', ['url', 'apiKey', 'timeout']];
   for (const name of unknownOptions(call, options, known)) {
     const given = options as Record<string, unknown>;
     const message = noSuchOption(call, name, known);
-    if (given[meantBy(name, known) ?? 'url'] === undefined) throw new TypeError(message);
+    const changesResults = /collection|bytes/i.test(name);
+    if (changesResults || given[meantBy(name, known) ?? 'url'] === undefined) throw new TypeError(message);
     warnOnce(message);
   }
 }
@@ -145,12 +145,10 @@ export function expiryFields(ttl: unknown): Fields {
 export function conditionFields(options: { ifVersion?: unknown; ifAbsent?: unknown }): Fields {
   const { ifVersion, ifAbsent } = options;
   const fields: Fields = flagOf('ifAbsent', ifAbsent) ? { 'If-None-Match': '*' } : {};
+  if (ifAbsent && (ifVersion === undefined || ifVersion === null)) return fields;
   if (ifVersion === undefined) {
-    if ('ifVersion' in options && !ifAbsent) {
-      warnOnce('ifVersion: undefined is no condition: this call changes the key whatever its version is. '
-        + 'If that is intended, leave ifVersion out.');
-    }
-    return fields;
+    if (!('ifVersion' in options)) return fields;
+    throw new TypeError('ifVersion is undefined. To change the key whatever its version is, leave ifVersion out.');
   }
   const version = typeof ifVersion === 'string' ? versionIn(ifVersion) : ifVersion ?? '';
   if (typeof version !== 'string' || /[^ -~]/.test(version)) {

@@ -17,15 +17,8 @@ function charsetOf(type: string): string {
 export function textIn(type: string, body: Uint8Array): string {
   let charset = charsetOf(type);
   if (charset === 'utf-8') return utf8.decode(body);
-  if (charset === 'windows-1252') {  // also ISO-8859-1 and ASCII, which some tools declare whatever they send
-    try {
-      return utf8.decode(body);
-    } catch { /* it is what it says */ }
-  }
   if (charset === 'utf-16le' && body[0] === 0xfe && body[1] === 0xff) charset = 'utf-16be';  // Java's "UTF-16"
-  // As a stream, because some versions of Node.js otherwise read windows-1252 as ISO-8859-1, which has no €.
-  const decoder = new TextDecoder(charset, { fatal: true });
-  return decoder.decode(body, { stream: true }) + decoder.decode();
+  return new TextDecoder(charset, { fatal: true }).decode(body);
 }
 
 /** The same type for text in UTF-8. */

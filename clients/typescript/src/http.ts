@@ -29,8 +29,6 @@ export const urn = 'urn:armazem:problem:';
 const errors = new Map([[401, KeyRequired], [403, Forbidden], [404, TooOld], [405, TooOld], [412, Conflict]]);
 // Includes answers after which the outcome of a write is unknown: its Idempotency-Key makes the repetition safe.
 const temporary = [408, 429, 502, 503, 504];
-// This package sends only what today's servers understand, so this is how an older one refuses it.
-const olderServer = /unknown member|means nothing to|is understood here|only \?raw|a watch understands (?!.*\?expiries)/;
 
 /** Sends requests, and repeats them while that can help. */
 export class Http {
@@ -67,9 +65,10 @@ export class Http {
     const timer = setTimeout(() => abort.abort(new Error(`timeout after ${timeout} ms`)), timeout);
     try {
       const headers = { ...this.#headers, ...options.headers };
-      const response = await fetch(this.#url + path, { ...options, headers, signal: abort.signal } as RequestInit);
+      const how = { ...options, headers, signal: abort.signal, redirect: 'manual' } as RequestInit;
+      const response = await fetch(this.#url + path, how);
       const body = isStream && response.ok ? new Uint8Array() : new Uint8Array(await response.arrayBuffer());
-      if (!response.ok) this.#judge(response, problemIn(body));
+      this.#judge(path, response, body);
       if (signal && !isStream) abort.abort();  // removes the listener
       return { response, body, abort };
     } catch (error) {
@@ -83,7 +82,13 @@ export class Http {
     }
   }
 
-  #judge({ status, headers }: Response, problem?: Problem) {
+  /** Every answer passes here. A redirect is an error, because it often leads to a page for signing in. */
+  #judge(path: string, { ok, status, headers }: Response, body: Uint8Array) {
+    if (ok && isFromArmazem(path, headers, body)) {
+      if (status === 202) throw notApplied();
+      return;
+    }
+    const problem = ok ? undefined : problemIn(body);
     if (problem?.type === `${urn}not-found`) return;
     if (problem) throw errorOf(status, problem, headers);
     const retryAfter = retryAfterOf(status, headers);
@@ -92,11 +97,18 @@ export class Http {
   }
 }
 
+/** Any web server can answer 200, for example with a maintenance page. */
+function isFromArmazem(path: string, headers: Headers, body: Uint8Array): boolean {
+  if (path.startsWith('/watch')) return /^text\/event-stream\b/.test(headers.get('Content-Type') ?? '');
+  if (path === '/batch') return new TextDecoder().decode(body.subarray(0, 16)).startsWith('{"results":');
+  return headers.has('Armazem-Version') || headers.has('Armazem-Source');
+}
+
+/** The error for a 202, which this package never asks for. A repetition of the write gets its outcome. */
+export const notApplied = (): ArmazemError => new Unreachable('The write is queued, but not applied yet.', undefined, 0);
+
 export function errorOf(status: number, problem: Problem, headers: Headers): ArmazemError {
   const { type, title, detail } = problem;
-  if ([`${urn}body-invalid`, `${urn}query-invalid`].includes(type) && olderServer.test(detail)) {
-    return new TooOld(`The server is too old for this call; upgrade it. It says: ${detail}`, problem);
-  }
   const Type = type === `${urn}out-of-range` ? OutOfRange : errors.get(status) ?? Refused;
   return new Type(`${title}: ${detail}`, problem, retryAfterOf(status, headers));
 }

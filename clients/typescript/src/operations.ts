@@ -87,17 +87,17 @@ export function inParts(operations: Operation[]): Operation[][] {
 
 export const timeOf = (text?: string | null): Date | null => (text ? new Date(text) : null);
 
-export function entryOf(listed: Listed, collectionsAsBytes: boolean): Entry {
+export function entryOf(listed: Listed): Entry {
   const { version, content_type: contentType } = listed;
-  return { value: embedded(listed, collectionsAsBytes), version, contentType, expiresAt: timeOf(listed.expires_at) };
+  return { value: embedded(listed), version, contentType, expiresAt: timeOf(listed.expires_at) };
 }
 
 /** What the method of that name returns. `result` is a success, or says that the key does not exist. */
-export function outcomeOf({ op }: Operation, result: Result, collectionsAsBytes: boolean): unknown {
+export function outcomeOf({ op }: Operation, result: Result): unknown {
   const exists = result.status !== 404;
   if (op === 'delete') return exists;
   if (op === 'check' || !exists) return null;
-  if (op === 'get') return entryOf(result as Listed, collectionsAsBytes);
+  if (op === 'get') return entryOf(result as Listed);
   if (op !== 'add') return result.version;
   if (result.value === undefined) {
     throw new Refused('The amount was added by an earlier attempt, and the server no longer knows that sum.');

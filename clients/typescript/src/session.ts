@@ -1,6 +1,7 @@
 import { type Fields, versionIn } from './arguments.js';
 import { type ArmazemError, OutOfRange, TooOld } from './errors.js';
-import { type Answer, errorOf, type Http, type Request, urn } from './http.js';
+import { parseJson } from './exact_json.js';
+import { type Answer, errorOf, type Http, notApplied, type Request, urn } from './http.js';
 import { type Operation, outcomeOf, type Result, timeOf } from './operations.js';
 import type { Entry } from './types.js';
 import { decode } from './values.js';
@@ -9,59 +10,60 @@ import { decode } from './values.js';
 const versions_max = 10_000;
 export const strong = { 'Cache-Control': 'no-cache' };
 
-/** Requests that take account of what this client has seen: reads are not older, and writes are newer. */
+/** How long a read is repeated. */
+interface Waiting {
+  signal?: AbortSignal;
+  deadline?: number;
+}
+
+/** The requests of a store. A read is never older than what this client has seen of its key. */
 export class Session {
-  // The newest known version of each key, and whether its write may be in a queue. Last used last.
-  readonly #known = new Map<string, { version: string; isQueued: boolean }>();
+  // The newest known version of each key, last used last. A watch or a list can show a write before that is
+  // acknowledged, while a cluster's cache still has the old value.
+  readonly #known = new Map<string, string>();
 
-  constructor(readonly http: Http, readonly collectionsAsBytes: boolean) {}
+  constructor(readonly http: Http) {}
 
-  async read<T>(key: string, headers: Fields): Promise<{ entry: Entry<T>; body: Uint8Array } | null> {
-    const answer = await this.get(key, 'raw', headers);
+  async read<T>(key: string, headers: Fields, how?: Waiting): Promise<{ entry: Entry<T>; body: Uint8Array } | null> {
+    const answer = await this.get(key, 'raw', headers, how);
     if (!answer) return null;
     const { response, body } = answer;
     const version = versionIn(headerOf(response, 'ETag'));
     const contentType = headerOf(response, 'Content-Type');
     const expiresAt = timeOf(response.headers.get('Armazem-Expires'));
-    const value = decode(contentType, body, this.collectionsAsBytes) as T;
+    const value = decode(contentType, body) as T;
     return { entry: { value, version, contentType, expiresAt }, body };
   }
 
   /** Returns null if the key does not exist. */
-  async get(key: string, query: string, headers: Fields = {}): Promise<Answer | null> {
-    const known = this.#versionOf(key);
-    const answer = await this.#after(key, { path: `${pathOf(key)}?${query}`, headers });
-    if (answer.response.status === 404) {
-      if (known) this.remember(key, known);  // it has left the queue
-      return null;
-    }
+  async get(key: string, query: string, headers: Fields = {}, how: Waiting = {}): Promise<Answer | null> {
+    const answer = await this.#after(key, { path: `${pathOf(key)}?${query}`, headers, signal: how.signal }, how.deadline);
+    if (answer.response.status === 404) return null;
     this.remember(key, versionIn(headerOf(answer.response, 'ETag')));
     return answer;
   }
 
-  /** Returns when the write is applied, or at least durable in a queue (202). */
+  /** Returns when the write is applied. */
   async write(method: string, key: string, fields: Fields, body?: Uint8Array): Promise<Response> {
     const headers = { ...fields, 'Idempotency-Key': randomId() };
-    const { response } = await this.#after(key, { method, path: pathOf(key), headers, body });
-    this.remember(key, headerOf(response, 'Armazem-Version'), response.status === 202);
+    const { response } = await this.http.request({ method, path: pathOf(key), headers, body });
+    this.remember(key, headerOf(response, 'Armazem-Version'));
     return response;
   }
 
   /** One operation, or several that depend on nothing stored. They are not atomic. */
   async writeEach(operations: Operation[]): Promise<unknown[]> {
-    const newest = operations.map(({ key }) => key).reduce((a, b) => (this.#versionOf(b) > this.#versionOf(a) ? b : a));
     let results: Result[] = [];
     const check = (answer: Answer): void => {
       results = this.#resultsIn(answer, operations);
       throwFailure(results.find(hasFailed), answer);
     };
-    await this.#after(newest, { ...batch({ operations }), check });
-    return results.map((result, place) => outcomeOf(operations[place]!, result, this.collectionsAsBytes));
+    await this.http.request({ ...batch({ operations }), check });
+    return results.map((result, place) => outcomeOf(operations[place]!, result));
   }
 
   /** As many as fit into one answer, and at least one. */
   async readSome(operations: Operation[]): Promise<[string, unknown][]> {
-    await this.#waitForQueue(operations);
     let results: Result[] = [];
     const check = (answer: Answer): void => {
       results = this.#resultsIn(answer, operations);
@@ -71,61 +73,52 @@ export class Session {
     return results.flatMap((result, place): [string, unknown][] => (
       hasFailed(result)
         ? []
-        : [[operations[place]!.key, outcomeOf(operations[place]!, result, this.collectionsAsBytes)]]));
+        : [[operations[place]!.key, outcomeOf(operations[place]!, result)]]));
   }
 
   async transact(
     operations: Operation[], deadline?: number, how: Pick<Request, 'signal' | 'timeout'> = {},
   ): Promise<unknown[]> {
-    await this.#waitForQueue(operations);
     const answer = await this.http.request({ ...batch({ atomic: true, operations }), ...how }, deadline);
     const results = this.#resultsIn(answer, operations);
     throwFailure(results.find(hasFailed), answer);
-    return results.map((result, place) => outcomeOf(operations[place]!, result, this.collectionsAsBytes));
+    return results.map((result, place) => outcomeOf(operations[place]!, result));
   }
 
-  remember(key: string, version: string, isQueued = false): void {
-    const known = this.#known.get(key);
+  remember(key: string, version: string): void {
+    const known = this.#known.get(key) ?? '';
     this.#known.delete(key);
-    // Versions of one key are ordered as text.
-    this.#known.set(key, known && known.version > version ? known : { version, isQueued });
+    this.#known.set(key, known > version ? known : version);  // Versions of one key are ordered as text.
     if (this.#known.size > versions_max) this.#known.delete(this.#known.keys().next().value!);
-  }
-
-  #versionOf(key: string): string {
-    return this.#known.get(key)?.version ?? '';
   }
 
   /** Also takes note of their versions. */
   #resultsIn({ response, body }: Answer, operations: Operation[]): Result[] {
     let results: Result[] | undefined;
     try {
-      ({ results } = JSON.parse(new TextDecoder().decode(body)));
+      ({ results } = parseJson<{ results?: Result[] }>(new TextDecoder().decode(body)));
     } catch { /* refused below */ }
     if (!Array.isArray(results) || results.length !== operations.length) {
       throw new TooOld(`${response.url} does not answer like Armazém: the results of the batch are missing.`);
     }
-    for (const { key, version, status } of results) if (version) this.remember(key, version, status === 202);
+    if (results.some(({ status }) => status === 202)) throw notApplied();
+    for (const { key, version } of results) if (version) this.remember(key, version);
     return results;
   }
 
-  /** A request can name only one version to wait for, but the writes of several keys may be in a queue. */
-  async #waitForQueue(operations: Operation[]): Promise<void> {
-    for (const { key } of operations) if (this.#known.get(key)?.isQueued) await this.read(key, {});
-  }
-
   /** Tells the server the newest known version of the key. */
-  async #after(key: string, request: Request): Promise<Answer> {
-    const known = this.#versionOf(key);
-    if (!known) return this.http.request(request);
+  async #after(key: string, request: Request, deadline?: number): Promise<Answer> {
+    const known = this.#known.get(key);
+    if (!known) return this.http.request(request, deadline);
     try {
-      return await this.http.request({ ...request, headers: { ...request.headers, 'Armazem-Min-Version': known } });
+      const headers = { ...request.headers, 'Armazem-Min-Version': known };
+      return await this.http.request({ ...request, headers }, deadline);
     } catch (error) {
       const { type } = error as ArmazemError;
       if (type === `${urn}not-yet-visible`) this.#known.delete(key);  // it never comes if a backup was restored
       if (type !== `${urn}version-too-far-ahead`) throw error;
       // The server's clock was set back.
-      return this.http.request({ ...request, headers: { ...request.headers, ...strong } });
+      return this.http.request({ ...request, headers: { ...request.headers, ...strong } }, deadline);
     }
   }
 }
@@ -149,12 +142,12 @@ function pathOf(key: string): string {
   return `/store/${encodeURIComponent(key)}`;
 }
 
-/** A header that Armazém always sends. */
+/** A header that this answer of Armazém always has. */
 export function headerOf({ headers, url }: Response, name: string): string {
   const value = headers.get(name);
   if (value === null) throw new TooOld(`${url} does not answer like Armazém: ${name} is missing.`);
   return value;
 }
 
-/** Without `crypto.randomUUID`, which browsers only have on https pages and Node.js 18 does not have as a global. */
-export const randomId = (): string => [0, 0, 0].map(() => Math.random().toString(36).slice(2)).join('');
+/** Without `crypto.randomUUID`, which browsers only have on https pages. */
+export const randomId = (): string => crypto.getRandomValues(new BigUint64Array(2)).join('-');

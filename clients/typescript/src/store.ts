@@ -5,6 +5,7 @@ import {
 import { collectionTypeOf, membersIn, type MembersPage } from './collection.js';
 import type { Member } from './collection_values.js';
 import { Conflict } from './errors.js';
+import { parseJson } from './exact_json.js';
 import { Http, sleep } from './http.js';
 import { Lease } from './lease.js';
 import {
@@ -13,7 +14,7 @@ import {
 import { headerOf, Session, strong } from './session.js';
 import type { Transaction } from './transaction.js';
 import type {
-  AddOptions, Change, ChangeOrExpiry, Entry, Lock, LockOptions, PutOptions, StoreOptions,
+  AddOptions, Change, Entry, Lock, LockOptions, PutOptions, StoreOptions, WatchOptions,
 } from './types.js';
 import { encode, type Encoded, encodeLike } from './values.js';
 import { changes } from './watch.js';
@@ -22,6 +23,9 @@ export * from './collection_values.js';
 export * from './errors.js';
 export * from './transaction.js';
 export * from './types.js';
+
+// A cluster lets a write wait about 10 s for a failover. This leaves time to repeat it.
+const timeout_ms = 30_000;
 
 /**
  * A client of one server or of a cluster. It never reads a value that is older than one that it has written or read
@@ -32,9 +36,8 @@ export class Store {
 
   constructor(options: StoreOptions = {}) {
     checkStoreOptions(options);
-    const { url = 'http://127.0.0.1:8000', apiKey, timeout = 10_000 } = options;
-    const collectionsAsBytes = flagOf('collectionsAsBytes', options.collectionsAsBytes);
-    this.#session = new Session(new Http(url, apiKey, timeoutOf(timeout)), collectionsAsBytes);
+    const { url = 'http://127.0.0.1:8000', apiKey, timeout = timeout_ms } = options;
+    this.#session = new Session(new Http(url, apiKey, timeoutOf(timeout)));
   }
 
   /** Returns null if the key does not exist. A collection above `--value-max` throws Refused; use `members()`. */
@@ -51,7 +54,7 @@ export class Store {
     return this.#put(textOf('key', key), encode(value), options);
   }
 
-  /** Returns whether the key existed; also true if a cluster could only queue the delete. */
+  /** Returns whether the key existed. */
   async delete(key: string, options: { ifVersion?: string } = {}): Promise<boolean> {
     checkOptions('delete()', options, ['ifVersion']);
     const { status } = await this.#session.write('DELETE', textOf('key', key), conditionFields(options));
@@ -120,7 +123,7 @@ export class Store {
   async* entries<T = unknown>(prefix = ''): AsyncGenerator<[string, Entry<T>]> {
     for await (const listed of this.#list(prefix, 'values=base64')) {
       this.#session.remember(listed.key, listed.version);
-      yield [listed.key, entryOf(listed, this.#session.collectionsAsBytes) as Entry<T>];
+      yield [listed.key, entryOf(listed) as Entry<T>];
     }
   }
 
@@ -158,22 +161,26 @@ export class Store {
    * Conflict if others are still faster after the store's timeout. The Content-Type stays if text remains text, JSON
    * remains JSON, or bytes remain bytes. A collection keeps its type if `change` returns a plain object, Map, Set or
    * array for it, and is deleted if that is empty.
+   *
+   * The key keeps its expiry, unless `ttl` is given or `keepTtl` is false. With `keepTtl: true`, `ttl` is only for a
+   * new key.
    */
   async update<T>(
     key: string, change: (old: T | null) => T | Promise<T>, options: { ttl?: number; keepTtl?: boolean } = {},
   ): Promise<T> {
     checkOptions('update()', options, ['ttl', 'keepTtl']);
     key = textOf('key', key);
-    const { ttl, keepTtl } = options;
+    const { ttl } = options;
     expiryFields(ttl);  // refuses a wrong one before `change` runs
     const deadline = Date.now() + this.#session.http.timeout;
     for (let pause = 10; ; pause = Math.min(2 * pause, 1_000)) {
       const old = await this.#session.read<T>(key, strong);
       const value = await change(old && old.entry.value);
       const encoded = old
-        ? encodeLike(value, { type: old.entry.contentType, body: old.body }, this.#session.collectionsAsBytes)
+        ? encodeLike(value, { type: old.entry.contentType, body: old.body })
         : encode(value);
       const condition = old ? { ifVersion: old.entry.version } : { ifAbsent: true };
+      const keepTtl = options.keepTtl ?? (ttl === undefined && Boolean(old?.entry.expiresAt));
       try {
         if (encoded.body.length === 0 && collectionTypeOf(value, encoded.type)) await this.delete(key, condition);
         else await this.#put(key, encoded, { ttl, keepTtl, ...condition });
@@ -186,19 +193,19 @@ export class Store {
     }
   }
 
-  /** With `expiries`, a key that expires is a change, too, and a `put` has `expiresAt`. */
-  watch<T = unknown>(
-    prefix: string, options: { signal?: AbortSignal; expiries: boolean },
-  ): AsyncGenerator<ChangeOrExpiry<T>>;
   /**
    * The changes of all keys that begin with `prefix`, until `signal` aborts. Begins with a `reset`. Continues after a
-   * broken connection without losing a change, however long the server is unavailable.
+   * broken connection without losing a change, however long the server is unavailable. A value that its event lacks is
+   * read from the server.
    */
-  watch<T = unknown>(prefix?: string, options?: { signal?: AbortSignal }): AsyncGenerator<Change<T>>;
-  async* watch(prefix = '', options: { signal?: AbortSignal; expiries?: boolean } = {}): AsyncGenerator<unknown> {
-    checkOptions('watch()', options, ['signal', 'expiries']);
+  async* watch<T = unknown>(prefix = '', options: WatchOptions = {}): AsyncGenerator<Change<T>> {
+    checkOptions('watch()', options, ['signal', 'keysOnly', 'expiries']);
+    if (!flagOf('expiries', options.expiries ?? true)) {
+      throw new TypeError("Every watch has expiries. Leave the option out, and skip changes of the type 'expire'.");
+    }
     const filter = `prefix=${encodeURIComponent(textOf('prefix', prefix))}`;
-    yield* changes(this.#session, filter, flagOf('expiries', options.expiries), options.signal);
+    const keysOnly = flagOf('keysOnly', options.keysOnly);
+    yield* changes(this.#session, filter, keysOnly, options.signal) as AsyncGenerator<Change<T>>;
   }
 
   /** Waits for a lock and takes it. Throws Conflict if somebody else holds it for longer than `wait`. */
@@ -214,11 +221,10 @@ export class Store {
     const headers = { Prefer: 'omit-large' };
     let after = '';
     do {
-      const { response, body } = await this.#session.http.request({ path: path + after, headers });
-      headerOf(response, 'Armazem-Source');
-      const page = JSON.parse(new TextDecoder().decode(body));
+      const { body } = await this.#session.http.request({ path: path + after, headers });
+      const page = parseJson<{ entries: Listed[]; next?: string }>(new TextDecoder().decode(body));
       yield* page.entries;
-      after = page.next && `&after=${page.next}`;
+      after = page.next ? `&after=${page.next}` : '';
     } while (after);
   }
 

@@ -4,10 +4,8 @@ export interface StoreOptions {
   /** Of a server, or of the proxy in front of a cluster. */
   url?: string | URL;
   apiKey?: string;
-  /** How many milliseconds an operation may take, including its repetitions. */
+  /** How many milliseconds an operation may take, including its repetitions. Default: 30,000. */
   timeout?: number;
-  /** The value of a collection is a Uint8Array of its stored bytes, as in version 0.2.0. */
-  collectionsAsBytes?: boolean;
 }
 
 export interface Entry<T = unknown> {
@@ -29,18 +27,22 @@ export interface PutOptions {
 }
 
 export type Change<T = unknown> =
-  /** `value` is undefined if it has more than 4 KiB, and can be for any collection: read it with `get()`. */
-  | { type: 'put'; key: string; version: string; value: T | undefined }
+  /** `value` is undefined only with `keysOnly`, and for a collection above `--value-max`. */
+  | { type: 'put'; key: string; version: string; value: T | undefined; expiresAt: Date | null }
   | { type: 'delete'; key: string; version: string }
+  /** It has the version of the value that has expired. */
+  | { type: 'expire'; key: string; version: string; expiresAt: Date }
   /** The watch has begun, or has lost changes. Read the keys; all later changes follow. */
   | { type: 'reset' };
 
-/** Of a watch with `expiries`. An `expire` has the version of the value that has expired. */
-export type ChangeOrExpiry<T = unknown> =
-  | { type: 'put'; key: string; version: string; value: T | undefined; expiresAt: Date | null }
-  | { type: 'delete'; key: string; version: string }
-  | { type: 'expire'; key: string; version: string; expiresAt: Date }
-  | { type: 'reset' };
+export interface WatchOptions {
+  /** Ends the watch. */
+  signal?: AbortSignal;
+  /** Changes have no values, so none is read. */
+  keysOnly?: boolean;
+  /** Every watch has expiries. */
+  expiries?: true;
+}
 
 export interface AddOptions {
   /** Add only if the sum is at least this. */

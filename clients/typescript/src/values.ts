@@ -4,6 +4,7 @@
 import { hasLoneSurrogate, kindOf } from './arguments.js';
 import { inUtf8, textIn } from './charsets.js';
 import { collectionTypeOf, decodeCollection, encodeCollection, fromBase64, isCollectionType } from './collection.js';
+import { parseJson, writable } from './exact_json.js';
 
 export interface Encoded {
   type: string;
@@ -25,31 +26,17 @@ export function encode(value: unknown): Encoded {
 }
 
 /** As encode(), but a value of the same kind as the old one keeps its Content-Type, such as text/html. */
-export function encodeLike(value: unknown, old: Encoded, collectionsAsBytes: boolean): Encoded {
-  const type = collectionTypeOf(value, collectionsAsBytes ? undefined : old.type);
+export function encodeLike(value: unknown, old: Encoded): Encoded {
+  const type = collectionTypeOf(value, old.type);
   if (type) return { type, body: encodeCollection(type, value) };
   const encoded = encode(value);
-  const oldValue = decode(old.type, old.body, collectionsAsBytes);
+  const oldValue = decode(old.type, old.body);
   const [isBytes, wasBytes] = [bytesOf(value), bytesOf(oldValue) ?? isCollectionType(old.type)];
   if (isBytes || wasBytes) return isBytes && wasBytes ? { ...encoded, type: old.type } : encoded;
   if ((typeof value === 'string') !== (typeof oldValue === 'string')) return encoded;
   if (!isJson(old.type)) return { ...encoded, type: inUtf8(old.type) };
   const body = typeof value === 'string' ? jsonOf(value) : encoded.body;
-  refuseRounded(textIn(old.type, old.body), new TextDecoder().decode(body));
   return { type: inUtf8(old.type), body };
-}
-
-/** JSON.parse() rounds large whole numbers, such as ids of 64 bits. Written back, they would be other ids. */
-function refuseRounded(oldJson: string, newJson: string) {
-  const largeIn = (json: string) => (json.match(/"[^"\\]*(?:\\.[^"\\]*)*"|[-+.\deE]+/g) ?? [])
-    .filter((token) => /^-?(\d{16,}|[\d.]+e\+\d+)$/.test(token));
-  const written = new Set(largeIn(newJson));
-  for (const number of largeIn(oldJson)) {
-    const rounded = JSON.stringify(Number(number));
-    if (!number.includes('e') && rounded !== number && written.has(rounded)) {
-      throw new TypeError('The stored JSON has a whole number above 2^53, which update() would write back rounded.');
-    }
-  }
 }
 
 function jsonOf(value: unknown): Uint8Array {
@@ -62,7 +49,7 @@ function jsonOf(value: unknown): Uint8Array {
 /** A replacer for JSON.stringify(), which would write null or {} for what JSON has no form of. */
 function refuseLost(this: Record<string, unknown>, name: string, value: unknown): unknown {
   const lost = value === null && this[name] instanceof Date ? 'Invalid Date' : lostIn(value);
-  if (!lost) return value;
+  if (!lost) return writable(value);
   const advice = lost === 'Promise' ? ' Is an await missing?' : '';
   throw new TypeError(`${lost}${name && ` in "${name}"`} cannot be stored as JSON.${advice}`);
 }
@@ -81,10 +68,10 @@ function bytesOf(value: unknown): Uint8Array | undefined {
 }
 
 /** Bytes that are not what their type says stay bytes. */
-export function decode(type: string, body: Uint8Array, collectionsAsBytes: boolean): unknown {
+export function decode(type: string, body: Uint8Array): unknown {
   try {
-    if (isCollectionType(type)) return collectionsAsBytes ? body : decodeCollection(type, body);
-    if (isJson(type)) return JSON.parse(textIn(type, body).replace(/^\ufeff/, ''));
+    if (isCollectionType(type)) return decodeCollection(type, body);
+    if (isJson(type)) return parseJson(textIn(type, body).replace(/^\ufeff/, ''));
     if (isText(type)) return textIn(type, body);
   } catch { /* not a collection, not JSON, or not in its character set */ }
   return body;
@@ -98,13 +85,13 @@ export interface Embedded {
 }
 
 /** The value in an event or a result, where the server has already decoded JSON and text. Undefined if it is left out. */
-export function embedded(entry: Embedded, collectionsAsBytes: boolean): unknown {
+export function embedded(entry: Embedded): unknown {
   const { content_type: type, size, value, value_base64: base64 } = entry;
-  if (base64 !== undefined) return decode(type, fromBase64(base64), collectionsAsBytes);
+  if (base64 !== undefined) return decode(type, fromBase64(base64));
   if (typeof value !== 'string') return value;
   const body = new TextEncoder().encode(value);
   // A JSON string is stored with its quotes. Text of just this size only claims to be JSON.
-  return isJson(type) && body.length !== size ? value : decode(type, body, collectionsAsBytes);
+  return isJson(type) && body.length !== size ? value : decode(type, body);
 }
 
 export function base64Of(bytes: Uint8Array): string {

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { test } from 'node:test';
-import { Conflict, LockLost, OutOfRange, Store, TooOld, Transaction } from 'armazem';
-import { answering, proxy } from './servers.mjs';
+import { Conflict, LockLost, OutOfRange, Store, Transaction } from 'armazem';
+import { proxy } from './servers.mjs';
 
 const url = process.env.ARMAZEM_URL;
 const timeout = 60_000;  // for busy machines
@@ -57,6 +57,12 @@ test('touch, and keeping the expiry', async () => {
   await store.update(key, (old) => `${old}c`, { keepTtl: true });
   const { value, expiresAt } = await store.get(key);
   assert.deepEqual([value, expiresAt], ['bc', touched.expiresAt]);
+  await store.update(key, (old) => old);
+  assert.deepEqual((await store.get(key)).expiresAt, touched.expiresAt);
+  await store.update(key, (old) => old, { keepTtl: false });
+  assert.equal((await store.get(key)).expiresAt, null);
+  await store.update(key, (old) => old, { ttl: 600 });
+  assert.ok(isIn((await store.get(key)).expiresAt, 600));
   await store.touch(key, null);
   assert.equal((await store.get(key)).expiresAt, null);
 });
@@ -109,25 +115,29 @@ test('a lost answer counts once', async (t) => {
   assert.deepEqual(await distant.transact(new Transaction().add(key).add(key)), [2, 3]);
 });
 
-test('the refusals of release 0.2', async (t) => {
-  const old = await answering(t, (request, response) => {
-    const [name, detail] = request.method === 'GET' ? ['query-invalid', 'a watch understands ?prefix= or ?key=']
-      : ['body-invalid', 'only "operations" is understood here, once'];
-    response.writeHead(400).end(JSON.stringify({ type: `urn:armazem:problem:${name}`, title: 'Refused', detail }));
-  });
-  await assert.rejects(new Store({ url: old.url }).lock('k'), TooOld);
-  await assert.rejects(new Store({ url: old.url }).watch('', { expiries: true }).next(), TooOld);
+test('every watch has expiries', async (t) => {
+  const key = newKey();
+  const changes = await opened(t, key);
+  const version = await store.put(key, 'x', { ttl: 1 });
+  const [{ expiresAt }, expired] = await take(changes, 2);
+  assert.deepEqual(expired, { type: 'expire', key, version, expiresAt });
+  await assert.rejects(store.watch(key, { expiries: false }).next(), TypeError);
 });
 
-test('only a watch that asks gets expiries', async (t) => {
+test('a watch reads the values that events lack', async (t) => {
   const key = newKey();
-  const [plain, asking] = [await opened(t, key), await opened(t, key, { expiries: true })];
-  const version = await store.put(key, 'x', { ttl: 1 });
-  const [{ expiresAt }, expired] = await take(asking, 2);
-  assert.deepEqual(expired, { type: 'expire', key, version, expiresAt });
-  const later = await store.put(key, 'y');
-  assert.deepEqual(await take(plain, 2),
-    [{ type: 'put', key, version, value: 'x' }, { type: 'put', key, version: later, value: 'y' }]);
+  const [changes, keys] = [await opened(t, key), await opened(t, key, { keysOnly: true })];
+  const large = (letter) => letter.repeat(5_000);
+  const first = await store.put(key, large('a'));
+  assert.deepEqual(await take(changes, 1), [{ type: 'put', key, version: first, value: large('a'), expiresAt: null }]);
+  assert.equal((await take(keys, 1))[0].value, undefined);
+  // The watch falls behind: a value that is gone is left out, and no state comes twice or after a later one.
+  await store.put(`${key}/gone`, large('a'));
+  await store.delete(`${key}/gone`);
+  for (const value of [large('b'), 'small', large('c')]) await store.put(key, value);
+  await store.put(`${key}/end`, 1);
+  assert.deepEqual((await take(changes, 3)).map(({ type, value }) => [type, value]),
+    [['delete', undefined], ['put', large('c')], ['put', 1]]);
 });
 
 test('waiters take turns after a dead holder', async () => {
@@ -144,7 +154,7 @@ test('waiters take turns after a dead holder', async () => {
 
 test('a lock outlives its time to live', async (t) => {
   const key = newKey();
-  const changes = await opened(t, key, { expiries: true });
+  const changes = await opened(t, key);
   const lock = await store.lock(key, { ttl });
   t.after(() => lock.release());
   assert.ok((await take(changes, 6)).every(({ type }) => type === 'put'));  // the key, its token, and four renewals

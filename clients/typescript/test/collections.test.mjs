@@ -6,7 +6,6 @@ import { HashValue, ListValue, SetValue, SortedSetValue, Store, Transaction } fr
 
 const url = process.env.ARMAZEM_URL;
 const store = new Store({ url, timeout: 60_000 });
-const bytesStore = new Store({ url, timeout: 60_000, collectionsAsBytes: true });
 const newKey = () => `test/${randomUUID()}`;
 const valueOf = async (/** @type {string} */ key) => (await store.get(key))?.value;
 const binary = Uint8Array.of(255);
@@ -42,38 +41,7 @@ for (const [type, value, json] of samples) {
     assert.deepEqual(/** @type {{value: unknown}} */ (read).value, value);
     assert.deepEqual(await all(store.members(key)), value instanceof HashValue ? Object.entries(value) : [...value]);
   });
-
-  test(`every call can return a ${type} as bytes`, async () => {
-    const key = newKey();
-    const watch = bytesStore.watch(key, { signal: AbortSignal.timeout(60_000) });
-    await watch.next();
-    await bytesStore.put(key, value);
-    const change = (await watch.next()).value;
-    await watch.return(undefined);
-    const raw = await fetch(`${url}/store/${key}?raw`, { headers: { 'Cache-Control': 'no-cache' } });
-    const bytes = new Uint8Array(await raw.arrayBuffer());
-    const found = [
-      change,
-      await bytesStore.get(key),
-      (await bytesStore.getMany([key])).get(key),
-      (await all(bytesStore.entries(key)))[0]?.[1],
-      ...await bytesStore.transact(new Transaction().get(key)),
-    ];
-    for (const one of found) assert.deepEqual(one.value, bytes);
-    assert.deepEqual(await bytesStore.update(key, (old) => old), bytes);
-    assert.deepEqual(await valueOf(key), value);
-    assert.deepEqual(await all(bytesStore.members(key)), await all(store.members(key)));
-  });
 }
-
-test('with bytes, update() stores a plain value as JSON', async () => {
-  for (const plain of [{ a: 1 }, {}]) {
-    const key = newKey();
-    await bytesStore.put(key, new HashValue({ a: '1' }));
-    await bytesStore.update(key, () => plain);
-    assert.deepEqual((await bytesStore.get(key))?.value, plain);
-  }
-});
 
 test('update() keeps the type of plain values', async () => {
   /** @type {[unknown, (old: any) => unknown, unknown][]} */

@@ -20,6 +20,7 @@ async function putRaw(key, type, body) {
 test('mistakes in the options of a store', async (t) => {
   for (const options of [url, new URL(url), null]) assert.throws(() => new Store(options), refusal(/\{ url, apiKey/));
   assert.throws(() => new Store({ baseUrl: url }), refusal(/Did you mean "url"/));
+  assert.throws(() => new Store({ url, collectionsAsBytes: true }), refusal(/no option/));
   assert.throws(() => new Store({ server: url }), refusal(/no option "server"/));
   assert.throws(() => new Store({ url, api_key: 'a.b' }), refusal(/Did you mean "apiKey"/));
   for (const wrong of ['', 'localhost:8000', `${url}?a`]) assert.throws(() => new Store({ url: wrong }), refusal(/url/));
@@ -46,17 +47,15 @@ test('mistakes in the options of a write change nothing', async () => {
   assert.equal((await store.get(key)).value, 'old');
 });
 
-test('an empty version never holds, and undefined warns', async (t) => {
+test('an empty version never holds, and undefined is an error', async () => {
   const key = newKey();
-  const warn = t.mock.method(console, 'warn', () => {});
   await store.put(key, 'theirs', { ifVersion: undefined, ifAbsent: true });
   for (const ifVersion of ['', null]) {
     await assert.rejects(store.put(key, 'mine', { ifVersion }), Conflict);
     await assert.rejects(store.delete(key, { ifVersion }), Conflict);
   }
-  assert.equal(warn.mock.callCount(), 0);
-  assert.equal(await store.delete(key, { ifVersion: undefined }), true);
-  assert.match(warn.mock.calls[0].arguments[0], /no condition/);
+  await assert.rejects(store.delete(key, { ifVersion: undefined }), refusal(/leave ifVersion out/));
+  assert.equal((await store.get(key)).value, 'theirs');
 });
 
 test('forms of a time to live', async () => {
@@ -101,7 +100,7 @@ test('a declared charset', async () => {
   await changes.next();
   const samples = [
     ['text/plain;charset=ISO-8859-1', Buffer.from('Olá', 'latin1'), 'Olá'],
-    ['text/plain; charset=ISO-8859-1', Buffer.from('Olá'), 'Olá'],
+    ['text/plain; charset=ISO-8859-1', Buffer.from('Olá'), 'OlÃ¡'],
     ['text/csv; header=present; Charset="windows-1252"', Buffer.from([0x35, 0x80]), '5€'],
     ['text/plain; charset=utf-16le', Buffer.from('Ola', 'utf16le'), 'Ola'],
     ['text/plain; charset=UTF-16', Buffer.from('\ufeffOlá', 'utf16le').swap16(), 'Olá'],
@@ -145,12 +144,23 @@ test('update() keeps the type of the same kind', async () => {
   }
 });
 
-test('update() does not write a rounded id back', async () => {
+test('numbers keep their value', async (t) => {
   const key = newKey();
-  await putRaw(key, 'application/json', '{"id":123456789012345678,"text":"123456789012345679","n":1}');
-  await assert.rejects(store.update(key, (old) => ({ ...old, n: 2 })), refusal(/rounded/));
-  await store.update(key, ({ text }) => ({ text, safe: Number.MAX_SAFE_INTEGER }));
-  assert.equal((await store.update(key, (old) => ({ ...old, n: 3 }))).n, 3);
+  const stored = (n) => `{"balance":1.123456789012345678,"id":1234567890123456789,"huge":1e400,"tenth":0.1,"n":${n}}`;
+  const exact = {
+    balance: JSON.rawJSON('1.123456789012345678'), id: 1234567890123456789n, huge: JSON.rawJSON('1e400'), tenth: 0.1, n: 0,
+  };
+  const changes = store.watch(key);
+  t.after(() => changes.return());
+  await changes.next();
+  await putRaw(key, 'application/json', stored(0));
+  const found = [(await changes.next()).value, await store.get(key), (await store.getMany([key])).get(key)];
+  for (const { value } of [...found, (await store.entries(key).next()).value[1]]) assert.deepEqual(value, exact);
+  const raw = async () => (await fetch(`${url}/store/${key}?raw`)).text();
+  await store.update(key, (old) => ({ ...old, n: 1 }));
+  assert.equal(await raw(), stored(1));
+  await store.put(key, exact);
+  assert.equal(await raw(), stored(0));
 });
 
 test('no error shows a secret', async () => {

@@ -124,7 +124,7 @@ test('a watch continues after a broken connection', async (t) => {
   await store.delete(`${prefix}0`);
   const seen = await collect(changes, ({ type }) => type === 'delete');
   assert.deepEqual(seen.map(({ key }) => key.at(-1)), ['1', '2', '0']);
-  assert.deepEqual(seen.map(({ value }) => value), [new Uint8Array([65]), undefined, undefined]);
+  assert.deepEqual(seen.map(({ value }) => value), [new Uint8Array([65]), 'x'.repeat(5_000), undefined]);
 });
 
 test('a signal ends a watch, also while it tries to continue', async (t) => {
@@ -166,18 +166,18 @@ test('a busy server is asked again after Retry-After, with the same Idempotency-
   await assert.rejects(new Store({ url, timeout: 500 }).put('a', 1), { name: 'Refused', title: 'Busy', retryAfter: 1 });
 });
 
-test('a read waits for a write that is only queued', async (t) => {
-  const version = '01a20aa1-2b37-7000-b98c-a39308cd9663';
-  let minimum;
+test('a write that is only queued is no success', async (t) => {
+  const asked = [];
   const { url } = await answering(t, ({ method, headers }, response) => {
-    minimum = headers['armazem-min-version'];
-    const answer = { 'Armazem-Version': version, ETag: `"${version}"`, 'Content-Type': 'text/plain' };
-    response.writeHead(method === 'PUT' ? 202 : 200, answer).end();
+    asked.push(headers.prefer);
+    if (method === 'POST') response.end('{"results":[{"status":202,"key":"a","version":"v"}]}');
+    else response.writeHead(202, { 'Armazem-Version': 'v' }).end();
   });
-  const client = new Store({ url, timeout });
-  await client.put('a', 1);
-  await client.get('a');
-  assert.equal(minimum, version);
+  const client = new Store({ url, timeout: 500 });
+  for (const call of [() => client.put('a', 1), () => client.delete('a'), () => client.putMany({ a: 1 })]) {
+    await assert.rejects(call, Unreachable);
+  }
+  assert.deepEqual(new Set(asked), new Set([undefined]));
 });
 
 test('a server whose clock was set back is asked for the newest value instead', async (t) => {
@@ -198,12 +198,17 @@ test('an address that ends in /store is refused', () => {
 
 test('a server without this API: TooOld', async (t) => {
   await assert.rejects(new Store({ url: `${url}/no-such-api`, timeout }).get('a'), TooOld);
-  const page = await answering(t, (_, response) => response.writeHead(200, { 'Content-Type': 'text/html' }).end('Hi'));
-  const client = new Store({ url: page.url, timeout });
-  await assert.rejects(client.get('a'), TooOld);
-  await assert.rejects(client.put('a', 1), TooOld);
-  await assert.rejects(client.keys().next(), TooOld);
-  await assert.rejects(client.watch().next(), TooOld);
+  const key = `${newPrefix()}a`;
+  await store.put(key, 'behind the redirect');
+  const headers = { 'Content-Type': 'text/html', ETag: '"5f-1"', Location: `${url}/store/${key}?raw` };
+  for (const status of [200, 204, 302, 307]) {
+    const page = await answering(t, (_, response) => response.writeHead(status, headers).end('Back soon'));
+    const client = new Store({ url: page.url, timeout });
+    for (const call of [
+      () => client.get(key), () => client.put(key, 1), () => client.delete(key), () => client.add(key),
+      () => client.keys().next(), () => client.members(key).next(), () => client.watch().next(),
+    ]) await assert.rejects(call, TooOld, `${status} ${call}`);
+  }
 });
 
 test('other problems: Refused', async () => {

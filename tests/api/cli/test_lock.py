@@ -82,7 +82,7 @@ def test_wrong_command_lines(ask, key, words):
 
 @pytest.mark.slow
 def test_it_is_renewed_and_excludes_others(hold, ask, store, server, key):
-    with contextlib.closing(CuttingProxy(server.address)) as proxy, store.watch(key, expiries=True) as changes:
+    with contextlib.closing(CuttingProxy(server.address)) as proxy, store.watch(key) as changes:
         take(changes, 1)
         proxy.lost_answers = 1
         holder, token = hold("echo $FENCING_TOKEN; read line", at=proxy)

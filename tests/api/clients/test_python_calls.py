@@ -8,6 +8,7 @@ import socket
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
+from decimal import Decimal
 
 import pytest
 
@@ -136,6 +137,10 @@ def test_touch_and_keeping_the_expiry(store, key):
     assert store.update(key, lambda old: old + b"c", keep_ttl=True) == b"bc"
     assert (store.get(key).value, store.get(key).expires_at) == (b"bc", touched.expires_at)
     store.update(key, lambda old: old)
+    assert store.get(key).expires_at == touched.expires_at
+    store.update(key, lambda old: old, ttl=600)
+    assert is_in(store.get(key).expires_at, 600)
+    store.update(key, lambda old: old, keep_ttl=False)
     assert store.get(key).expires_at is None
     store.touch(key, 60)
     store.touch(key, None)
@@ -200,6 +205,12 @@ def test_mistakes_send_nothing(store, key):
         lambda: store.put_many({**{f"{key}/{number}": 1 for number in range(1000)}, key: None}),
         lambda: store.put(key, 1, keep_ttl="false"),
         lambda: store.put(key, 1, if_version="a\r\nArmazem-TTL: 1"),
+        lambda: store.put(key, 1, if_version=None),
+        lambda: store.add(key, if_version=None),
+        lambda: store.touch(key, 60, if_version=None),
+        lambda: Transaction().delete(key, if_version=None),
+        lambda: store.put(key, Decimal("NaN")),
+        lambda: next(store.watch(key, expiries=False)),
         lambda: store.transact([]),
         lambda: Transaction().check(key, if_version=None),
     ):
@@ -225,45 +236,86 @@ def test_an_operation_that_is_refused_for_now_is_repeated(open_store, fake_serve
     assert server.requests[0] == server.requests[1]
 
 
-def test_a_transaction_waits_for_own_writes_in_the_queue(open_store, fake_server):
-    answers = iter(
-        [
-            answer(202, {}, f"Armazem-Version: {VERSION}\r\n"),
-            answer(200, 1, f'ETag: "{VERSION}"\r\nContent-Type: application/json\r\n'),
-            *2 * [answer(200, {"results": [{"status": 200, "value": 2}]})],
-        ]
-    )
-    server = fake_server(lambda _: next(answers))
-    store = open_store(url_of(server))
-    store.put("k", 1)
-    for _ in range(2):
-        store.transact(Transaction().add("k"))
-    assert [method for method, _ in server.targets()] == [b"PUT", b"GET", b"POST", b"POST"]
-    assert f"Armazem-Min-Version: {VERSION}".encode() in server.requests[1]
-
-
 @pytest.mark.parametrize(
-    "call, name, detail",
+    "call, queued",
     [
-        (lambda s: s.transact(Transaction().get("k")), "body-invalid", 'only "operations" is understood here, once'),
-        (lambda s: s.add("k", max=1), "body-invalid", "operations[0]: unknown member"),
-        (lambda s: s.add("k", ttl=1), "body-invalid", 'operations[0]: "ttl" means nothing to "add"; leave it out'),
-        (lambda s: next(s.watch(expiries=True)), "query-invalid", "a watch understands ?prefix= or ?key=, ?keys_only"),
+        (lambda store: store.put("k", 1), answer(202, {}, f"Armazem-Version: {VERSION}\r\n")),
+        (lambda store: store.delete("k"), answer(202, {}, f"Armazem-Version: {VERSION}\r\n")),
+        (lambda store: store.put_many({"k": 1}), answer(200, {"results": [{"status": 202, "version": VERSION}]})),
     ],
+    ids=["put", "delete", "batch"],
 )
-def test_the_refusals_of_release_0_2(open_store, fake_server, call, name, detail):
-    with pytest.raises(armazem.TooOld, match="upgrade"):
-        call(open_store(url_of(fake_server(answer(400, problem(name, detail))))))
+def test_a_write_that_is_only_queued_is_no_success(open_store, fake_server, call, queued):
+    server = fake_server(queued)
+    with pytest.raises(armazem.Unreachable):
+        call(open_store(url_of(server), timeout=0.5))
+    assert len(set(server.requests)) == 1 and b"Prefer" not in server.requests[0]
 
 
-def test_only_a_watch_that_asks_gets_expiries(store, key):
-    plain, asking = store.watch(key), store.watch(key, expiries=True)
-    assert take(plain, 1) == take(asking, 1) == [Change("reset")]
+@pytest.mark.parametrize("status", [200, 204, 302, 307])
+def test_another_web_server_is_never_a_success(open_store, fake_server, server, key, status):
+    page = "" if status == 204 else "<html>Back soon</html>"
+    head = f'HTTP/1.1 {status} X\r\nContent-Type: text/html\r\nETag: "5f-1"\r\nLocation: {url_of(server)}/store/{key}\r\n'
+    store = open_store(url_of(fake_server(f"{head}Content-Length: {len(page)}\r\n\r\n{page}".encode())))
+    for call in (
+        lambda: store.get(key),
+        lambda: store.put(key, 1),
+        lambda: store.delete(key),
+        lambda: store.add(key),
+        lambda: store.touch(key, 1),
+        lambda: store.get_many([key]),
+        lambda: next(store.keys()),
+        lambda: next(store.members(key)),
+        lambda: next(store.watch()),
+    ):
+        with pytest.raises(armazem.TooOld, match="does not answer like Armazém"):
+            call()
+
+
+def test_numbers_keep_their_value(store, client, key):
+    stored = '{"balance":1.123456789012345678,"id":1234567890123456789,"huge":1E+400,"tenth":0.1,"n":%d}'
+    exact = {"balance": Decimal("1.123456789012345678"), "id": 1234567890123456789, "huge": Decimal("1e400")}
+    changes = store.watch(key)
+    take(changes, 1)
+    client.put(key, (stored % 0).encode(), {"Content-Type": "application/json"})
+    found = [take(changes, 1)[0], store.get(key), store.get_many([key])[key], next(store.items(key))[1]]
+    assert [one.value for one in found] == 4 * [{**exact, "tenth": 0.1, "n": 0}]
+    store.update(key, lambda old: {**old, "n": 1})
+    assert client.get_raw(key).body.decode() == stored % 1
+
+
+def test_every_watch_has_expiries(store, key):
+    changes = store.watch(key)
+    assert take(changes, 1) == [Change("reset")]
     version = store.put(key, "x", ttl=1)
-    put, expired = take(asking, 2)
+    put, expired = take(changes, 2)
     assert is_in(put.expires_at, 1) and expired == Change("expire", key, version, None, put.expires_at)
-    later = store.put(key, "y")
-    assert take(plain, 2) == [Change("put", key, version, "x"), Change("put", key, later, "y")]
+
+
+def test_a_watch_reads_the_values_that_events_lack(store, key):
+    changes, keys = store.watch(key), store.watch(key, keys_only=True)
+    assert take(changes, 1) == take(keys, 1) == [Change("reset")]
+    first = store.put(key, 5000 * "a")
+    assert take(changes, 1) == [Change("put", key, first, 5000 * "a")]
+    assert take(keys, 1) == [Change("put", key, first)]
+    # The watch falls behind: a value that is gone is left out, and no state comes twice or after a later one.
+    store.put(f"{key}/gone", 5000 * "a")
+    store.delete(f"{key}/gone")
+    *_, last = [store.put(key, value) for value in (5000 * "b", "small", 5000 * "c")]
+    end = store.put(f"{key}/end", 1)
+    deleted, *rest = take(changes, 3)
+    assert (deleted.type, deleted.key) == ("delete", f"{key}/gone")
+    assert rest == [Change("put", key, last, 5000 * "c"), Change("put", f"{key}/end", end, 1)]
+
+
+def test_closing_the_store_ends_its_watches(store, key):
+    changes = store.watch(key)
+    take(changes, 1)
+    reader = threading.Thread(target=list, args=[changes], daemon=True)
+    reader.start()
+    store.close()
+    reader.join(TIMEOUT)
+    assert not reader.is_alive()
 
 
 def test_a_watch_continues_after_a_broken_connection(open_store, store, server, key):

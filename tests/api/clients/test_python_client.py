@@ -8,7 +8,6 @@ import re
 import shutil
 import socket
 import subprocess
-import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timedelta, timezone
@@ -202,7 +201,7 @@ def test_a_watch_tells_all_kinds_of_changes(store, key):
     versions = [store.put(f"{key}/{value!r:.9}", value) for value in ("é\n", b"text", b"\xff", {"a": 1}, 5000 * "x")]
     store.delete(f"{key}/{{'a': 1}}")
     seen = take(changes, 6)
-    assert [change.value for change in seen] == ["é\n", b"text", b"\xff", {"a": 1}, None, None]
+    assert [change.value for change in seen] == ["é\n", b"text", b"\xff", {"a": 1}, 5000 * "x", None]
     assert [change.version for change in seen[:5]] == versions
     assert (seen[5].type, seen[5].key) == ("delete", f"{key}/{{'a': 1}}")
 
@@ -315,14 +314,6 @@ class TestRetries:
         assert refused.value.retry_after == 3600
         assert time.monotonic() - begun < TIMEOUT / 2
 
-    def test_a_write_that_is_only_queued_is_awaited_by_reads(self, make_store, fake_server):
-        server = fake_server(written("202 Accepted"))
-        store = make_store(server)
-        assert store.put("k", "x") == VERSION
-        with pytest.raises(armazem.TooOld):  # no ETag
-            store.get("k")
-        assert field("Armazem-Min-Version", server.requests[1]) == VERSION
-
 
 @pytest.mark.parametrize("document", ["clients/python/README.md", "docs/use/clients.md"])
 def test_examples_print_what_their_comments_say(start_server, document):
@@ -337,16 +328,14 @@ def test_examples_print_what_their_comments_say(start_server, document):
 
 
 @pytest.mark.slow
-def test_the_wheel_works_in_a_new_environment(start_server, tmp_path):
-    source = shutil.copytree(ROOT / "clients/python", tmp_path / "source")  # setuptools writes into it
-    subprocess.run([sys.executable, "-m", "venv", tmp_path / "venv"], check=True)
-    pip = [tmp_path / "venv/bin/pip", "--quiet"]
-    built = subprocess.run([*pip, "wheel", "--no-deps", "--wheel-dir", tmp_path, source], capture_output=True, text=True)
-    if "No matching distribution found for setuptools" in built.stderr:
-        pytest.skip("setuptools cannot be downloaded")
-    assert built.returncode == 0, built.stderr
-    wheel, = tmp_path.glob("armazem-*-py3-none-any.whl")
-    subprocess.run([*pip, "install", "--no-index", wheel], check=True)
+def test_it_installs_from_a_git_url(start_server, tmp_path):
+    clone = tmp_path / "clone"
+    shutil.copytree(ROOT / "clients/python", clone / "clients/python")
+    commit = "git init -q; git add .; git -c user.name=a -c user.email=a@example.org commit -qm all"
+    subprocess.run(["sh", "-ec", commit], cwd=clone, check=True)
+    subprocess.run(["python3.15", "-m", "venv", tmp_path / "venv"], check=True)
+    [source] = re.findall(r"^pip install '(git.*)'", (ROOT / "clients/python/README.md").read_text("utf-8"), re.MULTILINE)
+    subprocess.run([tmp_path / "venv/bin/pip", "-q", "install", source.replace("/path/to/armazem", str(clone))], check=True)
     url = url_of(start_server())
     program = f"import armazem; print(armazem.Store({url!r}).update('k', lambda old: armazem.__file__))"
     done = subprocess.run([tmp_path / "venv/bin/python", "-I", "-c", program], check=True, capture_output=True, text=True)

@@ -1,7 +1,6 @@
 """Hashes, sets, lists and sorted sets in the Python library."""
 
 import asyncio
-import contextlib
 import math
 from collections.abc import Iterator
 from typing import Any
@@ -33,12 +32,6 @@ def store(server: Server) -> Iterator[Store]:
         yield opened
 
 
-@pytest.fixture
-def bytes_store(server: Server) -> Iterator[Store]:
-    with Store(url_of(server), timeout=30 * SCALE, collections_as_bytes=True) as opened:
-        yield opened
-
-
 def value_of(store: Store, key: str) -> Any:
     entry = store.get(key)
     return entry.value if entry else None
@@ -57,47 +50,22 @@ def test_every_call_has_native_values(store: Store, client: Client, key: str, ki
 
 
 @pytest.mark.parametrize("kind", TYPES)
-def test_every_call_can_return_bytes(bytes_store: Store, store: Store, key: str, kind: str) -> None:
-    value, members = VALUES[kind]
-    with bytes_store.watch(key) as watch:
-        take(watch, 1)
-        bytes_store.put(key, value)
-        found = take(watch, 1)
-    found += [bytes_store.get(key), bytes_store.get_many([key])[key], next(bytes_store.items(key))[1]]
-    found += bytes_store.transact(Transaction().get(key))
-    assert [one.value for one in found] == [flat(kind, members)] * 5
-    assert bytes_store.update(key, lambda old: old) == flat(kind, members)
-    assert value_of(store, key) == value
-    assert list(bytes_store.members(key)) == list(store.members(key))
-
-
-def test_every_call_of_asyncio_can_return_bytes(server: Server, key: str) -> None:
-    async def read() -> list[Any]:
-        async with AsyncStore(url_of(server), timeout=30 * SCALE, collections_as_bytes=True) as store:
-            async with contextlib.aclosing(store.watch(key)) as watch:
-                await anext(watch)
-                await store.put(key, HashValue(a="1"))
-                found: list[Any] = [await anext(watch), await store.get(key), (await store.get_many([key]))[key]]
-            found += [entry async for _, entry in store.items(key)]
-            found += await store.transact(Transaction().get(key))
-            return [*(one.value for one in found), await store.update(key, lambda old: old)]
-
-    assert asyncio.run(asyncio.wait_for(read(), 60 * SCALE)) == [b"\x01a\x011"] * 6
-
-
-@pytest.mark.parametrize("plain", [{"a": 1}, {}])
-def test_with_bytes_update_stores_a_plain_value_as_json(bytes_store: Store, key: str, plain: dict[str, int]) -> None:
-    bytes_store.put(key, HashValue(a="1"))
-    bytes_store.update(key, lambda _: plain)
-    assert value_of(bytes_store, key) == plain
-
-
-def test_a_watch_has_a_small_hash(store: Store, key: str) -> None:
+def test_a_watch_has_native_values(store: Store, key: str, kind: str) -> None:
+    value = VALUES[kind][0]
     with store.watch(key) as watch:
         take(watch, 1)
-        store.put(key, HashValue(a="1"))
+        store.put(key, value)
         (change,) = take(watch, 1)
-    assert (type(change.value), change.value) == (HashValue, {"a": "1"})
+    assert (type(change.value), change.value) == (type(value), value)
+
+
+def test_update_keeps_the_expiry_of_a_large_hash(store: Store, client: Client, key: str) -> None:
+    upload(client, key, "hash", sample("hash", 2000))
+    store.touch(key, 600)
+    before = store.get(key)
+    store.update(key, lambda old: {**old, "visits": 1})
+    after = store.get(key)
+    assert before and after and (type(after.value), after.expires_at) == (HashValue, before.expires_at)
 
 
 def test_update_keeps_the_type_of_plain_values(store: Store, client: Client, key: str) -> None:

@@ -2,7 +2,6 @@
 
 import traceback
 import uuid
-import warnings
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 
@@ -114,18 +113,11 @@ def test_an_empty_version_never_holds(store, key):
     assert store.get(key).value == "theirs"
 
 
-def test_none_as_a_version_warns_at_the_line_of_the_caller(store, key):
-    with warnings.catch_warnings():
-        warnings.simplefilter("error", RuntimeWarning)
-        store.put(key, 1, if_version=None, if_absent=True)
-        store.put(key, 2)
-        store.update(key, lambda old: old + 1)
-        with pytest.raises(RuntimeWarning):
-            store.delete(key, if_version=None)
-    assert store.get(key).value == 3
-    with pytest.warns(RuntimeWarning, match="no condition") as seen:
-        store.put(key, 4, if_version=None)
-    assert (seen[0].filename, store.get(key).value) == (__file__, 4)
+def test_none_is_no_version(store, key):
+    store.put(key, "theirs", if_version=None, if_absent=True)
+    with pytest.raises(TypeError, match="leave if_version out"):
+        store.delete(key, if_version=None)
+    assert store.get(key).value == "theirs"
 
 
 @pytest.mark.parametrize("form", [uuid.UUID, '"{}"'.format, 'W/"{}"'.format, "{}\n".format])
@@ -137,7 +129,7 @@ def test_forms_of_a_version(store, key, form):
     "content_type, body, value",
     [
         ("text/plain;charset=ISO-8859-1", "Olá".encode("latin-1"), "Olá"),
-        ("text/plain; charset=ISO-8859-1", "Olá".encode(), "Olá"),
+        ("text/plain; charset=ISO-8859-1", "Olá".encode(), "OlÃ¡"),
         ('text/csv; header=present; Charset="windows-1252"', "5 €".encode("cp1252"), "5 €"),
         ("text/plain; charset=utf-16le", "Ola".encode("utf-16le"), "Ola"),
         ("text/plain; charset=UTF-16", "\ufeffOlá".encode("utf-16be"), "Olá"),
@@ -181,7 +173,8 @@ def test_update_keeps_the_type_of_the_same_kind(store, client, key, old_type, bo
 
 @pytest.mark.parametrize("tag", [f'W/"{VERSION}"', f'"{VERSION}-gzip"', f'W/"{VERSION}-br"'])
 def test_the_version_in_the_tag_of_a_proxy(fake_server, tag):
-    answer = f"HTTP/1.1 200 OK\r\nETag: {tag}\r\nContent-Type: text/plain\r\nContent-Length: 0\r\n\r\n"
+    head = f"HTTP/1.1 200 OK\r\nArmazem-Source: store\r\nETag: {tag}\r\nContent-Type: text/plain\r\n"
+    answer = f"{head}Content-Length: 0\r\n\r\n"
     with Store(url_of(fake_server(answer.encode()))) as store:
         assert store.get("k").version == VERSION
 

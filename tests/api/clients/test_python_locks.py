@@ -55,7 +55,7 @@ def test_threads_and_tasks_exclude_each_other(server, store, key):
 
 
 def test_it_outlives_its_time_to_live_and_lost_answers(store, proxy, key):
-    changes = store.watch(key, expiries=True)
+    changes = store.watch(key)
     take(changes, 1)
     proxy.lost_answers = 1
     with Store(url_of(proxy), timeout=TIMEOUT).lock(key, ttl=TTL) as lock:

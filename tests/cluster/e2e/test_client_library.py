@@ -35,17 +35,17 @@ def test_updates_and_watches_go_on(cluster):
     print(f"{len(seen)} updates by {CLIENTS} clients while three API servers were killed: none lost, none doubled")
 
 
-def test_queued_writes_are_read(cluster):
+def test_a_write_waits_for_the_database(cluster):
     store = Store("http://{}:{}".format(*cluster.front()), timeout=60 * SCALE)
     key = f"queued-{time.time_ns()}"
     store.put(key, "old")
     assert store.get(key).value == "old"  # in the cache from now on
     database = cluster.parts("sql")
     cluster.away(database, "stopped")
-    queued = store.put(key, "new")
     with ThreadPoolExecutor(1) as pool:
-        read = pool.submit(store.get, key)
+        write = pool.submit(store.put, key, "new")
         cluster.back(database)
-        assert read.result().value == "new"
+        written = write.result()
+    assert store.get(key).value == "new"
     assert store.update(key, lambda old: old + "er") == "newer"
-    assert store.get(key).version > queued
+    assert store.get(key).version > written

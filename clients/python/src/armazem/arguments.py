@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import inspect
 import math
 import re
 import uuid
-import warnings
 from collections.abc import Iterable
 from datetime import timedelta
 from decimal import Decimal
@@ -17,7 +15,7 @@ _NO_VERSION = "00000000-0000-7000-8000-000000000000"  # well-formed, but no key 
 
 
 class NotGiven:
-    """The default of an argument for which an explicit None is suspicious."""
+    """The default of an argument for which an explicit None is a mistake."""
 
     def __repr__(self) -> str:
         return "<not given>"
@@ -82,11 +80,7 @@ def condition_headers(if_version: object, if_absent: object = False) -> dict[str
         headers["If-Match"] = f'"{version_in(str(if_version))}"'
     elif if_version is None:
         if not if_absent:
-            message = (
-                "if_version=None is no condition: this call changes the key whatever its version is. "
-                "If that is intended, leave if_version out."
-            )
-            warnings.warn(message, RuntimeWarning, stacklevel=_level_of_caller())
+            raise TypeError("if_version is None. To change the key whatever its version is, leave if_version out.")
     elif if_version is not NOT_GIVEN:
         raise TypeError(f"if_version must be a str such as Entry.version, not {type(if_version).__name__}.")
     return headers
@@ -100,14 +94,6 @@ def condition_members(if_version: object, if_absent: object = False) -> dict[str
         found = _VERSION.search(headers["If-Match"])
         members["if_match"] = found[0] if found else _NO_VERSION
     return members
-
-
-def _level_of_caller() -> int:
-    """The stacklevel of the first code outside this package."""
-    level, frame = 0, inspect.currentframe()
-    while frame and frame.f_globals.get("__package__") == __package__:
-        level, frame = level + 1, frame.f_back
-    return level
 
 
 def version_in(tag: str) -> str:

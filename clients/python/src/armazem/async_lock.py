@@ -16,7 +16,7 @@ class AsyncLock:
     def __init__(self, lease: Lease, on_lost: Callable[[], object] | None):
         self._lease = lease
         self._on_lost = on_lost
-        self._lost: asyncio.Event | None = None
+        self._lost = asyncio.Event()
         self._keeper: asyncio.Task[None] | None = None
 
     async def __aenter__(self) -> AsyncLock:
@@ -37,7 +37,6 @@ class AsyncLock:
 
     @property
     def lost(self) -> asyncio.Event:
-        self._lost = self._lost or asyncio.Event()  # not earlier: in Python 3.9 it belongs to the current loop
         return self._lost
 
     async def acquire(self) -> None:

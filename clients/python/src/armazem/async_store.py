@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import inspect
 from collections.abc import AsyncGenerator, Callable
@@ -10,11 +11,11 @@ from typing import Any
 
 from .async_lock import AsyncLock
 from .async_network import AsyncNetwork
-from .calls import Calls, MemberPages, Pages, open_session
+from .calls import TIMEOUT_SECONDS, Calls, MemberPages, Pages, open_session
 from .entries import Change, Entry, entry_of
 from .lease import Lease
 from .network import Address
-from .watcher import Watcher
+from .watcher import Watcher, refuse_without_expiries
 
 
 class AsyncStore(Calls):
@@ -25,11 +26,10 @@ class AsyncStore(Calls):
         self,
         url: str = "http://127.0.0.1:8000",
         api_key: str | None = None,
-        timeout: float | timedelta = 10.0,
-        *,
-        collections_as_bytes: bool = False,
+        timeout: float | timedelta = TIMEOUT_SECONDS,
     ):
-        super().__init__(open_session(AsyncNetwork(Address(url)), api_key, timeout, collections_as_bytes))
+        super().__init__(open_session(AsyncNetwork(Address(url)), api_key, timeout))
+        self._watch_ends: set[asyncio.Future[None]] = set()
 
     async def __aenter__(self) -> AsyncStore:
         return self
@@ -38,7 +38,9 @@ class AsyncStore(Calls):
         await self.close()
 
     async def close(self) -> None:
-        """Closes idle connections. The store stays usable."""
+        """Ends the watches and closes idle connections. The store stays usable."""
+        for end in self._watch_ends:
+            end.cancel()
         network = self._session.transport.network
         network.close()
         await network.sleep(0)  # the loop closes their sockets in its next turn
@@ -53,7 +55,7 @@ class AsyncStore(Calls):
         pages = Pages(self._session, prefix, with_values=True)
         while not pages.is_done:
             for entry in await pages.next():
-                yield entry["key"], entry_of(entry, self._session.collections_as_bytes)
+                yield entry["key"], entry_of(entry)
 
     async def members(self, key: str, *, reverse: bool = False, unchanged: bool = False) -> AsyncGenerator[Any, None]:
         pages = MemberPages(self._session, key, reverse, unchanged)
@@ -62,7 +64,12 @@ class AsyncStore(Calls):
                 yield member
 
     async def update(
-        self, key: str, change: Callable[[Any], Any], *, ttl: float | timedelta | None = None, keep_ttl: bool = False
+        self,
+        key: str,
+        change: Callable[[Any], Any],
+        *,
+        ttl: float | timedelta | None = None,
+        keep_ttl: bool | None = None,
     ) -> Any:
         """`change` may be a coroutine function."""
 
@@ -72,11 +79,19 @@ class AsyncStore(Calls):
 
         return await self._update(key, changed, ttl, keep_ttl)
 
-    async def watch(self, prefix: str = "", *, expiries: bool = False) -> AsyncGenerator[Change, None]:
-        """To end it from outside, cancel its task."""
-        with contextlib.closing(Watcher(self._session.apart(), "prefix", prefix, expiries)) as watcher:
-            while change := await watcher.next():
-                yield change
+    async def watch(
+        self, prefix: str = "", *, keys_only: bool = False, expiries: bool = True
+    ) -> AsyncGenerator[Change, None]:
+        """To end it from outside, cancel its task or close the store."""
+        refuse_without_expiries(expiries)
+        with contextlib.closing(Watcher(self._session.apart(), "prefix", prefix, keys_only)) as watcher:
+            end: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+            self._watch_ends.add(end)
+            try:
+                while change := await _next_before(end, watcher):
+                    yield change
+            finally:
+                self._watch_ends.discard(end)
 
     def lock(
         self,
@@ -90,3 +105,14 @@ class AsyncStore(Calls):
         if inspect.iscoroutinefunction(on_lost):
             raise TypeError("on_lost must be a plain function. To await the loss, use lock.lost.wait().")
         return AsyncLock(Lease(self._session, key, ttl, wait), on_lost)
+
+
+async def _next_before(end: asyncio.Future[None], watcher: Watcher) -> Change | None:
+    """None if `end` comes first."""
+    step = asyncio.create_task(watcher.next())
+    try:
+        await asyncio.wait((step, end), return_when=asyncio.FIRST_COMPLETED)
+    finally:
+        if step.cancel():
+            await asyncio.wait((step,))
+    return None if end.done() else step.result()

@@ -26,6 +26,7 @@ from .arguments import (
 from .collection import collection_type_of, members_in
 from .entries import Entry
 from .errors import Conflict
+from .exact_json import parse_json
 from .network import Network, Request
 from .operations import (
     Transaction,
@@ -39,12 +40,12 @@ from .session import STRONG, Session, Versions
 from .transport import Transport
 from .values import encode, encode_like
 
+# A cluster lets a write wait about 10 s for a failover. This leaves time to repeat it.
+TIMEOUT_SECONDS = 30.0
 
-def open_session(
-    network: Network, api_key: str | None, timeout: float | timedelta, collections_as_bytes: bool
-) -> Session:
-    transport = Transport(network, authorization_headers(api_key), timeout_of(timeout))
-    return Session(transport, Versions(), flag_of("collections_as_bytes", collections_as_bytes))
+
+def open_session(network: Network, api_key: str | None, timeout: float | timedelta) -> Session:
+    return Session(Transport(network, authorization_headers(api_key), timeout_of(timeout)), Versions())
 
 
 class Calls:
@@ -115,21 +116,23 @@ class Calls:
     async def transact(self, transaction: Transaction) -> list[Any]:
         return await self._session.transact(operations_of(transaction))
 
-    async def _update(self, key: str, change: Callable[[Any], Awaitable[Any]], ttl: object, keep_ttl: bool) -> Any:
+    async def _update(
+        self, key: str, change: Callable[[Any], Awaitable[Any]], ttl: object, keep_ttl: bool | None
+    ) -> Any:
         key = text_of("key", key)
         expiry_headers(ttl)  # refuses a wrong one before `change` runs
         deadline = self._session.transport.deadline()
-        as_bytes = self._session.collections_as_bytes
         pause = 0.01
         while True:
             old = await self._session.read(key, STRONG, deadline)
             value = await change(old.value if old else None)
-            encoded = encode_like(value, old.content_type, old.value, as_bytes) if old else encode(value)
+            encoded = encode_like(value, old.content_type, old.value) if old else encode(value)
+            keeps = bool(ttl is None and old and old.expires_at) if keep_ttl is None else keep_ttl
             try:
                 if old and collection_type_of(value, encoded[0]) and not value:  # as in Redis
                     await self._session.write("DELETE", key, condition_headers(old.version), None, deadline)
                 else:
-                    await self._put(key, encoded, ttl, keep_ttl, (old and old.version, old is None), deadline)
+                    await self._put(key, encoded, ttl, keeps, (old and old.version, old is None), deadline)
                 return value
             except Conflict:
                 wait = random.uniform(0, pause)
@@ -169,8 +172,7 @@ class Pages:
         answer = await self._session.transport.request(
             Request("GET", self._path + self._after, {"Prefer": "omit-large"})
         )
-        answer.header("Armazem-Source")
-        page = json.loads(answer.body)
+        page = parse_json(answer.body)
         self.is_done = "next" not in page
         self._after = f"&after={page.get('next')}"
         entries: list[dict[str, Any]] = page["entries"]

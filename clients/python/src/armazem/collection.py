@@ -9,9 +9,9 @@ import base64
 import math
 import struct
 from collections.abc import Iterator, Mapping
-from typing import Any, Union
+from typing import Any
 
-Text = Union[str, bytes]
+Text = str | bytes
 
 HASH, SET, LIST, SORTED_SET = (f"application/vnd.armazem.{name}" for name in ("hash", "set", "list", "zset"))
 _SCORE_BYTES = 8

@@ -3,13 +3,13 @@ from __future__ import annotations
 
 import re
 from datetime import datetime
-from typing import Any, Optional
+from typing import Any
 
 
 class ArmazemError(Exception):
     """`problem` is the server's explanation (RFC 9457) with all its members. It is empty if the server gave none."""
 
-    def __init__(self, message: str, problem: Optional[dict[str, Any]] = None, retry_after: Optional[float] = None):
+    def __init__(self, message: str, problem: dict[str, Any] | None = None, retry_after: float | None = None):
         super().__init__(message)
         self.problem = problem or {}
         # Seconds after which the same request can succeed; None if it will fail again.
@@ -29,7 +29,7 @@ class ArmazemError(Exception):
         return str(self.problem.get("detail", ""))
 
     @property
-    def index(self) -> Optional[int]:
+    def index(self) -> int | None:
         """Of the operation that made a transaction fail, from 0."""
         found = re.match(r"operations\[(\d+)\]", str(self.problem.get("field")))
         return int(found[1]) if found else None
@@ -63,8 +63,8 @@ class OutOfRange(Refused):
     """The sum would be less than `min` or more than `max`. Nothing was changed."""
 
     # Of the counter as it is. None in a transaction.
-    value: Optional[int] = None
-    expires_at: Optional[datetime] = None
+    value: int | None = None
+    expires_at: datetime | None = None
 
 
 class LockLost(ArmazemError):

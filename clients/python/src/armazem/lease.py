@@ -54,7 +54,7 @@ class Lease:
 
     async def acquire(self) -> None:
         give_up = time.monotonic() + self._wait
-        with contextlib.closing(Watcher(self._session.apart(), "key", self.key, expiries=True)) as watcher:
+        with contextlib.closing(Watcher(self._session.apart(), "key", self.key, keys_only=True)) as watcher:
             while not await self._try_to_take():
                 if time.monotonic() >= give_up:
                     raise Conflict(f"Somebody else holds the lock {self.key!r}.")

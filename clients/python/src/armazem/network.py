@@ -49,11 +49,11 @@ class Answer(NamedTuple):
     headers: Message
     body: bytes
 
-    def header(self, name: str, begin: str = "") -> str:
-        """A header that Armazém always sends, and that begins so."""
+    def header(self, name: str) -> str:
+        """A header that this answer of Armazém always has."""
         value: str | None = self.headers[name]
-        if value is None or not value.startswith(begin):
-            raise TooOld(f"The server does not answer like Armazém: {name} is {value}.")
+        if value is None:
+            raise TooOld(f"The server does not answer like Armazém: {name} is missing.")
         return value
 
 

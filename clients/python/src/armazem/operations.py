@@ -125,7 +125,7 @@ def in_parts(operations: list[Operation]) -> Iterator[list[Operation]]:
         yield part
 
 
-def outcome_of(asked: Operation, result: dict[str, Any], collections_as_bytes: bool) -> Any:
+def outcome_of(asked: Operation, result: dict[str, Any]) -> Any:
     """What the method of that name returns. `result` is a success, or says that the key does not exist."""
     name, exists = asked["op"], result["status"] != 404
     if name == "delete":
@@ -133,7 +133,7 @@ def outcome_of(asked: Operation, result: dict[str, Any], collections_as_bytes: b
     if name == "check" or not exists:
         return None
     if name == "get":
-        return entry_of(result, collections_as_bytes)
+        return entry_of(result)
     if name == "add" and "value" not in result:
         raise Refused("The amount was added by an earlier attempt, and the server no longer knows that sum.")
     return result["value" if name == "add" else "version"]

@@ -1,20 +1,20 @@
-"""Requests that take account of what this client has seen: reads are not older, and writes are newer."""
+"""The requests of a store. A read is never older than what this client has seen of its key."""
 
 from __future__ import annotations
 
 import json
 import threading
 import uuid
-from collections.abc import Callable
 from typing import Any
 from urllib.parse import quote
 
 from .arguments import version_in
 from .entries import Entry, time_of
 from .errors import OutOfRange, Refused, TooOld
+from .exact_json import parse_json
 from .network import Answer, Request
 from .operations import Operation, outcome_of
-from .transport import URN, Transport, error_of
+from .transport import URN, Transport, error_of, not_applied
 from .values import decode
 
 # Enough for the keys that a program works with at the same time; a few MiB.
@@ -23,23 +23,21 @@ STRONG = {"Cache-Control": "no-cache"}
 
 
 class Versions:
-    """The newest known version of each key. Several threads may use it."""
+    """The newest known version of each key. Several threads may use it.
+
+    A watch or a list can show a write before that is acknowledged, while a cluster's cache still has the old value."""
 
     def __init__(self) -> None:
-        self._known: dict[str, tuple[str, bool]] = {}  # and whether its write may be in a queue; last used last
+        self._known: dict[str, str] = {}  # last used last
         self._mutex = threading.Lock()
 
     def of(self, key: str) -> str:
-        return self._known.get(key, ("", False))[0]
+        return self._known.get(key, "")
 
-    def is_queued(self, key: str) -> bool:
-        return self._known.get(key, ("", False))[1]
-
-    def remember(self, key: str, version: str, is_queued: bool = False) -> None:
+    def remember(self, key: str, version: str) -> None:
         with self._mutex:
             # Another thread may have seen a newer one. Versions of one key are ordered as text.
-            known = self._known.pop(key, ("", False))
-            self._known[key] = known if known[0] > version else (version, is_queued)
+            self._known[key] = max(self._known.pop(key, ""), version)
             if len(self._known) > VERSIONS_MAX:
                 del self._known[next(iter(self._known))]
 
@@ -49,31 +47,27 @@ class Versions:
 
 
 class Session:
-    def __init__(self, transport: Transport, versions: Versions, collections_as_bytes: bool):
+    def __init__(self, transport: Transport, versions: Versions):
         self.transport = transport
         self.versions = versions
-        self.collections_as_bytes = collections_as_bytes
 
     def apart(self, timeout: float | None = None) -> Session:
         """The same with connections of its own."""
         transport = self.transport.apart(timeout or self.transport.timeout)
-        return Session(transport, self.versions, self.collections_as_bytes)
+        return Session(transport, self.versions)
 
     async def read(self, key: str, headers: dict[str, str], deadline: float | None = None) -> Entry | None:
         answer = await self.get(key, "raw", headers, deadline)
         if answer is None:
             return None
         version, content_type = version_in(answer.header("ETag")), answer.header("Content-Type")
-        value = decode(content_type, answer.body, self.collections_as_bytes)
+        value = decode(content_type, answer.body)
         return Entry(value, version, content_type, time_of(answer.headers["Armazem-Expires"]))
 
     async def get(self, key: str, query: str, headers: dict[str, str], deadline: float | None = None) -> Answer | None:
         """Returns None if the key does not exist."""
-        known = self.versions.of(key)
         answer = await self._after(key, Request("GET", f"/store/{quote(key, safe='')}?{query}", headers), deadline)
         if answer.status == 404:
-            if known:
-                self.versions.remember(key, known)  # it has left the queue
             return None
         self.versions.remember(key, version_in(answer.header("ETag")))
         return answer
@@ -81,31 +75,26 @@ class Session:
     async def write(
         self, method: str, key: str, headers: dict[str, str], body: bytes | None, deadline: float | None = None
     ) -> Answer:
-        """Returns when the write is applied, or at least durable in a queue (202)."""
+        """Returns when the write is applied."""
         headers = {**headers, "Idempotency-Key": uuid.uuid4().hex}
-        answer = await self._after(key, Request(method, f"/store/{quote(key, safe='')}", headers, body), deadline)
-        self.versions.remember(key, answer.header("Armazem-Version"), answer.status == 202)
+        answer = await self.transport.request(Request(method, f"/store/{quote(key, safe='')}", headers, body), deadline)
+        self.versions.remember(key, answer.header("Armazem-Version"))
         return answer
 
     async def write_each(self, operations: list[Operation], deadline: float | None = None) -> list[Any]:
         """One operation, or several that depend on nothing stored. They are not atomic."""
-        newest = max((one["key"] for one in operations), key=self.versions.of)
         results: list[dict[str, Any]] = []
 
         def check(answer: Answer) -> None:
             results[:] = _results_in(answer, len(operations))
             for result in results:
-                if "version" in result:
-                    self.versions.remember(result["key"], result["version"], result["status"] == 202)
-            for result in results:
                 _raise_failure(result, answer)
 
-        await self._after(newest, _batch({"operations": operations}), deadline, check)
-        return [outcome_of(asked, result, self.collections_as_bytes) for asked, result in zip(operations, results)]
+        await self.transport.request(_batch({"operations": operations}), deadline, check)
+        return list(map(self._outcome, operations, results))
 
     async def read_some(self, operations: list[Operation]) -> dict[str, Entry | None]:
         """As many as fit into one answer, and at least one."""
-        await self._wait_for_queue(operations, None)
         results: list[dict[str, Any]] = []
 
         def check(answer: Answer) -> None:
@@ -118,8 +107,6 @@ class Session:
         return {one["key"]: self._outcome(one, result) for one, result in pairs if not _has_failed(result)}
 
     async def transact(self, operations: list[Operation], deadline: float | None = None) -> list[Any]:
-        deadline = deadline or self.transport.deadline()
-        await self._wait_for_queue(operations, deadline)
         answer = await self.transport.request(_batch({"atomic": True, "operations": operations}), deadline)
         results = _results_in(answer, len(operations))
         for result in results:
@@ -129,29 +116,21 @@ class Session:
     def _outcome(self, asked: Operation, result: dict[str, Any]) -> Any:
         if "version" in result:
             self.versions.remember(asked["key"], result["version"])
-        return outcome_of(asked, result, self.collections_as_bytes)
+        return outcome_of(asked, result)
 
-    async def _wait_for_queue(self, operations: list[Operation], deadline: float | None) -> None:
-        """A request can name only one version to wait for, but the writes of several keys may be in a queue."""
-        for one in operations:
-            if self.versions.is_queued(one["key"]):
-                await self.read(one["key"], {}, deadline)
-
-    async def _after(
-        self, key: str, request: Request, deadline: float | None, check: Callable[[Answer], None] | None = None
-    ) -> Answer:
+    async def _after(self, key: str, request: Request, deadline: float | None) -> Answer:
         """Tells the server the newest known version of the key."""
         if version := self.versions.of(key):
             try:
                 seen = {**request.headers, "Armazem-Min-Version": version}
-                return await self.transport.request(request._replace(headers=seen), deadline, check)
+                return await self.transport.request(request._replace(headers=seen), deadline)
             except Refused as error:
                 if error.type == URN + "not-yet-visible":  # and may never be, if the store was restored from a backup
                     self.versions.forget(key)
                 if error.type != URN + "version-too-far-ahead":  # a clock was set back
                     raise
             request = request._replace(headers={**request.headers, **STRONG})
-        return await self.transport.request(request, deadline, check)
+        return await self.transport.request(request, deadline)
 
 
 def _batch(body: dict[str, Any]) -> Request:
@@ -161,7 +140,7 @@ def _batch(body: dict[str, Any]) -> Request:
 
 def _results_in(answer: Answer, count: int) -> list[dict[str, Any]]:
     try:
-        results = json.loads(answer.body)["results"]
+        results = parse_json(answer.body)["results"]
     except (ValueError, LookupError, TypeError):
         results = None
     if not isinstance(results, list) or len(results) != count:
@@ -174,6 +153,8 @@ def _has_failed(result: dict[str, Any]) -> bool:
 
 
 def _raise_failure(result: dict[str, Any], answer: Answer) -> None:
+    if result["status"] == 202:
+        raise not_applied()
     if not _has_failed(result):
         return
     error = error_of(result["status"], result["problem"], answer.headers)

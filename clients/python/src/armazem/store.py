@@ -1,20 +1,22 @@
 """The store as an object: one method for each thing that clients do."""
 from __future__ import annotations
 
+import threading
+import weakref
 from collections.abc import Iterable, Iterator, Mapping
 from datetime import timedelta
-from typing import Any, Callable, Optional, cast
+from typing import Any, Callable
 
 from .arguments import NOT_GIVEN, NotGiven
 from .blocking_network import BlockingNetwork, run
-from .calls import Calls, MemberPages, Pages, open_session
+from .calls import TIMEOUT_SECONDS, Calls, MemberPages, Pages, open_session
 from .entries import Change, Entry, entry_of
 from .lease import Lease
 from .lock import Lock
 from .network import Address
 from .operations import Transaction
 from .watch import Watch
-from .watcher import Watcher
+from .watcher import Watcher, refuse_without_expiries
 
 __all__ = ["Change", "Entry", "Store"]
 
@@ -23,14 +25,15 @@ class Store:
     """A client of one server or of a cluster. It never reads a value that is older than one that it has written or read
     before. Several threads may use it.
 
-    `timeout` is how many seconds an operation may take, including its repetitions. With `collections_as_bytes`, the
-    value of a collection is its stored bytes, as in version 0.2.0.
+    `timeout` is how many seconds an operation may take, including its repetitions.
     """
 
-    def __init__(self, url: str = "http://127.0.0.1:8000", api_key: Optional[str] = None,
-                 timeout: float | timedelta = 10.0, *, collections_as_bytes: bool = False):
-        self._session = open_session(BlockingNetwork(Address(url)), api_key, timeout, collections_as_bytes)
+    def __init__(self, url: str = "http://127.0.0.1:8000", api_key: str | None = None,
+                 timeout: float | timedelta = TIMEOUT_SECONDS):
+        self._session = open_session(BlockingNetwork(Address(url)), api_key, timeout)
         self._calls = Calls(self._session)
+        self._watches: weakref.WeakSet[Watch] = weakref.WeakSet()
+        self._watches_mutex = threading.Lock()
 
     def __enter__(self) -> Store:
         return self
@@ -39,10 +42,14 @@ class Store:
         self.close()
 
     def close(self) -> None:
-        """Closes idle connections. The store stays usable."""
+        """Ends the watches and closes idle connections. The store stays usable."""
+        with self._watches_mutex:
+            watches = list(self._watches)
+        for watch in watches:
+            watch.close()
         self._session.transport.network.close()
 
-    def get(self, key: str) -> Optional[Entry]:
+    def get(self, key: str) -> Entry | None:
         """Returns None if the key does not exist. A collection above the server's `--value-max` raises Refused; use
         `members()` for it."""
         return run(self._calls.get(key))
@@ -57,7 +64,7 @@ class Store:
         return run(self._calls.put(key, value, ttl=ttl, keep_ttl=keep_ttl, if_version=if_version, if_absent=if_absent))
 
     def delete(self, key: str, *, if_version: str | NotGiven | None = NOT_GIVEN) -> bool:
-        """Returns whether the key existed; also True if a cluster could only queue the delete."""
+        """Returns whether the key existed."""
         return run(self._calls.delete(key, if_version=if_version))
 
     def add(self, key: str, amount: int = 1, *, min: int | None = None, max: int | None = None,
@@ -67,7 +74,7 @@ class Store:
         return run(self._calls.add(key, amount, min=min, max=max, ttl=ttl, if_version=if_version))
 
     def touch(self, key: str, ttl: float | timedelta | None, *,
-              if_version: str | NotGiven | None = NOT_GIVEN) -> Optional[str]:
+              if_version: str | NotGiven | None = NOT_GIVEN) -> str | None:
         """Lets the key expire after `ttl` seconds, or never. Returns the new version, or None if there is no such key."""
         return run(self._calls.touch(key, ttl, if_version=if_version))
 
@@ -98,7 +105,7 @@ class Store:
         pages = Pages(self._session, prefix, with_values=True)
         while not pages.is_done:
             for entry in run(pages.next()):
-                yield entry["key"], entry_of(entry, self._session.collections_as_bytes)
+                yield entry["key"], entry_of(entry)
 
     def members(self, key: str, *, reverse: bool = False, unchanged: bool = False) -> Iterator[Any]:
         """The members of a collection of any size: pairs of name and value for a hash, of member and score for a
@@ -110,25 +117,31 @@ class Store:
             yield from run(pages.next())
 
     def update(self, key: str, change: Callable[[Any], Any], *, ttl: float | timedelta | None = None,
-               keep_ttl: bool = False) -> Any:
+               keep_ttl: bool | None = None) -> Any:
         """Replaces a value by what `change` returns for it (None if the key does not exist), and returns the new value.
 
         If another client writes the key meanwhile, calls `change` again with the newer value, so no change is lost.
         The Content-Type stays if text remains text, JSON remains JSON, or bytes remain bytes. A collection keeps its
-        type if `change` returns a plain dict, set or list for it, and is deleted if that is empty."""
+        type if `change` returns a plain dict, set or list for it, and is deleted if that is empty.
+
+        The key keeps its expiry, unless `ttl` is given or `keep_ttl` is False. With `keep_ttl=True`, `ttl` is only for a
+        new key."""
 
         async def changed(old: Any) -> Any:
             return change(old)
 
         return run(self._calls._update(key, changed, ttl, keep_ttl))
 
-    def watch(self, prefix: str = "", *, expiries: bool = False) -> Watch:
+    def watch(self, prefix: str = "", *, keys_only: bool = False, expiries: bool = True) -> Watch:
         """The changes of all keys that begin with `prefix`, until its `close()`. Begins with a `reset`. Continues after a
         broken connection without losing a change, however long the server is unavailable.
 
-        With `expiries`, a key that expires is a change, too, and changes have `expires_at`."""
-        session = self._session.apart()
-        return Watch(Watcher(session, "prefix", prefix, expiries), cast(BlockingNetwork, session.transport.network))
+        A value that its event lacks is read from the server. With `keys_only`, changes have no values."""
+        refuse_without_expiries(expiries)
+        watch = Watch(Watcher(self._session.apart(), "prefix", prefix, keys_only))
+        with self._watches_mutex:
+            self._watches.add(watch)
+        return watch
 
     def lock(self, key: str, *, ttl: float | timedelta = 30, wait: float | timedelta | None = None,
              on_lost: Callable[[], object] | None = None) -> Lock:

@@ -4,11 +4,10 @@ from __future__ import annotations
 import contextlib
 import json
 import random
-import re
 import time
 from email.message import Message
 from http.client import HTTPException
-from typing import Any, Callable, Optional
+from typing import Any, Callable
 
 from .errors import ArmazemError, Conflict, Forbidden, KeyRequired, OutOfRange, Refused, TooOld, Unreachable
 from .network import Answer, Network, Request
@@ -19,10 +18,6 @@ URN = "urn:armazem:problem:"
 ERRORS = {401: KeyRequired, 403: Forbidden, 404: TooOld, 405: TooOld, 412: Conflict}
 # Includes answers after which the outcome of a write is unknown: its Idempotency-Key makes the repetition safe.
 TEMPORARY = {408, 429, 502, 503, 504}
-# This library sends only what today's servers understand, so this is how an older one refuses it.
-OLDER_SERVER = re.compile(
-    r"unknown member|means nothing to|is understood here|only \?raw|a watch understands (?!.*\?expiries)"
-)
 
 
 class Transport:
@@ -38,8 +33,8 @@ class Transport:
     def deadline(self) -> float:
         return time.monotonic() + self.timeout
 
-    async def request(self, request: Request, deadline: Optional[float] = None,
-                      check: Optional[Callable[[Answer], None]] = None) -> Answer:
+    async def request(self, request: Request, deadline: float | None = None,
+                      check: Callable[[Answer], None] | None = None) -> Answer:
         """Returns successes, and 404 if the key does not exist. Repeats the request while that can help, also after an
         error that `check` finds inside a success."""
         request = request._replace(headers={**self._authorization, **request.headers})
@@ -48,7 +43,7 @@ class Transport:
         while True:
             timeout = max(0.001, min(self.timeout, deadline - time.monotonic()))
             try:
-                answer = self._judge(await self._exchange(request, timeout))
+                answer = self._judge(request, await self._exchange(request, timeout))
                 if check:
                     check(answer)
                 return answer
@@ -68,9 +63,14 @@ class Transport:
             self.network.close()  # the server has probably closed the idle connections, too
             raise Unreachable(f"No answer from {self.network.address.url}: {failure}", retry_after=0) from failure
 
-    def _judge(self, answer: Answer) -> Answer:
+    def _judge(self, request: Request, answer: Answer) -> Answer:
+        """Every answer passes here. A redirect is an error, because it often leads to a page for signing in."""
+        if answer.status < 300 and _is_from_armazem(request, answer):
+            if answer.status == 202:
+                raise not_applied()
+            return answer
         problem = _problem_in(answer.body) if answer.status >= 300 else {}
-        if answer.status < 300 or problem.get("type") == URN + "not-found":
+        if problem.get("type") == URN + "not-found":
             return answer
         if problem:
             raise error_of(answer.status, problem, answer.headers)
@@ -79,15 +79,26 @@ class Transport:
         raise error(f"{self.network.address.url} does not answer like Armazém: status {answer.status}", {}, retry_after)
 
 
+def _is_from_armazem(request: Request, success: Answer) -> bool:
+    """Any web server can answer 200, for example with a maintenance page."""
+    if request.is_stream:
+        return success.headers.get_content_type() == "text/event-stream"
+    if request.path == "/batch":
+        return success.body.startswith(b'{"results":')
+    return "Armazem-Version" in success.headers or "Armazem-Source" in success.headers
+
+
+def not_applied() -> ArmazemError:
+    """The error for a 202, which this library never asks for. A repetition of the write gets its outcome."""
+    return Unreachable("The write is queued, but not applied yet.", retry_after=0)
+
+
 def error_of(status: int, problem: dict[str, Any], headers: Message) -> ArmazemError:
-    detail = str(problem.get("detail"))
-    if problem.get("type") in (URN + "body-invalid", URN + "query-invalid") and OLDER_SERVER.search(detail):
-        return TooOld(f"The server is too old for this call; upgrade it. It says: {detail}", problem)
     error = OutOfRange if problem.get("type") == URN + "out-of-range" else ERRORS.get(status, Refused)
-    return error(f"{problem.get('title')}: {detail}", problem, _retry_after(status, headers))
+    return error(f"{problem.get('title')}: {problem.get('detail')}", problem, _retry_after(status, headers))
 
 
-def _retry_after(status: int, headers: Message) -> Optional[int]:
+def _retry_after(status: int, headers: Message) -> int | None:
     after = headers.get("Retry-After", "")
     return (int(after) if after.isdecimal() else 0) if status in TEMPORARY else None
 

@@ -5,14 +5,13 @@ from __future__ import annotations
 import base64
 import codecs
 import contextlib
-import json
 import re
 from typing import Any
 
 from .collection import collection_type_of, decode_collection, encode_collection, is_collection_type
+from .exact_json import json_of, parse_json
 
 _CHARSET = re.compile(r'(;\s*charset\s*=\s*)"?([^\s";]*)"?', re.IGNORECASE)
-_DEFAULT_CHARSETS = {"ascii", "iso8859-1", "cp1252"}  # some tools declare these whatever they send
 _NOT_CHARSETS = {"idna", "punycode", "raw-unicode-escape", "unicode-escape"}  # but Python has such codecs
 
 
@@ -27,12 +26,12 @@ def encode(value: Any) -> tuple[str, bytes]:
         if not value:
             raise ValueError("A collection needs at least one member. To remove a key, use delete().")
         return content_type, encode_collection(content_type, value)
-    return "application/json", _json_of(value)
+    return "application/json", json_of(value)
 
 
-def encode_like(value: Any, old_type: str, old_value: Any, collections_as_bytes: bool) -> tuple[str, bytes]:
+def encode_like(value: Any, old_type: str, old_value: Any) -> tuple[str, bytes]:
     """As encode(), but a value of the same kind as the old one keeps its Content-Type, such as text/html."""
-    if collection_type := collection_type_of(value, "" if collections_as_bytes else old_type):
+    if collection_type := collection_type_of(value, old_type):
         return collection_type, encode_collection(collection_type, value)
     content_type, body = encode(value)
     is_bytes = content_type == "application/octet-stream"
@@ -42,19 +41,19 @@ def encode_like(value: Any, old_type: str, old_value: Any, collections_as_bytes:
     if isinstance(value, str) != isinstance(old_value, str):
         return content_type, body
     if isinstance(value, str) and _is_json(old_type):
-        body = _json_of(value)
+        body = json_of(value)
     return (old_type if _charset_of(old_type) == "utf-8" else _CHARSET.sub(r"\1utf-8", old_type)), body
 
 
-def decode(content_type: str, body: bytes, collections_as_bytes: bool) -> Any:
+def decode(content_type: str, body: bytes) -> Any:
     """Bytes that are not what their type says stay bytes."""
     try:
         if is_collection_type(content_type):
-            return body if collections_as_bytes else decode_collection(content_type, body)
+            return decode_collection(content_type, body)
         if _is_json(content_type):
-            # Given bytes, json.loads() recognises byte order marks and UTF-16 by itself.
+            # Given bytes, the parser recognises byte order marks and UTF-16 by itself.
             is_utf8 = _charset_of(content_type) == "utf-8"
-            return json.loads(body if is_utf8 else _text_in(content_type, body))
+            return parse_json(body if is_utf8 else _text_in(content_type, body))
         if _is_text(content_type):
             return _text_in(content_type, body)
     except (ValueError, LookupError):
@@ -62,21 +61,17 @@ def decode(content_type: str, body: bytes, collections_as_bytes: bool) -> Any:
     return body
 
 
-def embedded(entry: dict[str, Any], collections_as_bytes: bool) -> Any:
+def embedded(entry: dict[str, Any]) -> Any:
     """The value in an event or a result, where the server has already decoded JSON and text. None if it is left out."""
     if "value_base64" in entry:
-        return decode(entry["content_type"], base64.b64decode(entry["value_base64"]), collections_as_bytes)
+        return decode(entry["content_type"], base64.b64decode(entry["value_base64"]))
     value = entry.get("value")
     if not isinstance(value, str):
         return value
     body = value.encode(errors="surrogatepass")
     # A JSON string is stored with its quotes. Text of just this size only claims to be JSON.
     is_decoded = _is_json(entry["content_type"]) and len(body) != entry.get("size")
-    return value if is_decoded else decode(entry["content_type"], body, collections_as_bytes)
-
-
-def _json_of(value: Any) -> bytes:
-    return json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode()
+    return value if is_decoded else decode(entry["content_type"], body)
 
 
 def _charset_of(content_type: str) -> str:
@@ -90,9 +85,6 @@ def _charset_of(content_type: str) -> str:
 
 def _text_in(content_type: str, body: bytes) -> str:
     charset = _charset_of(content_type)
-    if charset in _DEFAULT_CHARSETS:
-        with contextlib.suppress(ValueError):
-            return body.decode("utf-8-sig")
     return body.decode() if charset == "utf-8" else body.decode(charset).removeprefix("\ufeff")
 
 

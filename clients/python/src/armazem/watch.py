@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import threading
+from typing import cast
 
 from .blocking_network import BlockingNetwork, Interrupted, run
 from .entries import Change
@@ -13,8 +14,8 @@ from .watcher import Watcher
 class Watch:
     """An iterator over changes, for one thread. Any thread can end it with `close()`."""
 
-    def __init__(self, watcher: Watcher, network: BlockingNetwork):
-        self._watcher, self._network = watcher, network
+    def __init__(self, watcher: Watcher):
+        self._watcher = watcher
         self._is_closed = False
         self._reading = threading.Lock()
 
@@ -45,7 +46,8 @@ class Watch:
     def close(self) -> None:
         """Ends the iteration, also while it waits for a change."""
         self._is_closed = True
-        self._network.interrupt()
+        for network in self._watcher.networks:
+            cast(BlockingNetwork, network).interrupt()
         if self._reading.acquire(blocking=False):  # otherwise the reader closes the connection
             self._watcher.close()
             self._reading.release()
