@@ -18,7 +18,7 @@ bool is_readable(const ExportedEntry& entry) {
   const auto is_control = [](unsigned char c) { return c < ' ' && c != '\t' && c != '\n' && c != '\r'; };
   if (shape_of(entry.content_type) != Shape::string) return false;  // its lengths may look like letters
   return is_utf8(entry.bytes) && std::ranges::none_of(entry.bytes, is_control) &&
-         !http::declares_wide_text(entry.content_type);
+         !http::declares_other_text(entry.bytes, entry.content_type);
 }
 
 // A spreadsheet would run it as a formula, or save it in another form: 007 as 7, 1/2 as a date, true as TRUE.

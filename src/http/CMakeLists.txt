@@ -9,7 +9,6 @@ armazem_layer(http_protocol
     protocol/digests.cc
     protocol/field_values.cc
     protocol/problem.cc
-    protocol/query_readings.cc
     protocol/request_parser.cc
     protocol/spellings.cc
   USES armazem_access armazem_io
@@ -32,7 +31,6 @@ armazem_layer(http
     handlers/store.cc
     handlers/upload.cc
     handlers/watch.cc
-    handlers/watch_readings.cc
     server/access.cc
     server/admission.cc
     server/api.cc

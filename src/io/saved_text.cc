@@ -19,9 +19,6 @@ TextEncoding encoding_of(std::string_view start) noexcept {
   for (const auto& [mark, name] : marks) {
     if (start.starts_with(mark)) return {name, mark.size()};
   }
-  if (start.size() < 4) return {};
-  if (start[0] != 0 && start[1] == 0 && start[2] != 0 && start[3] == 0) return {"UTF-16LE"};
-  if (start[0] == 0 && start[1] != 0 && start[2] == 0 && start[3] != 0) return {"UTF-16BE"};
   return {};
 }
 

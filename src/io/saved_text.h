@@ -16,7 +16,7 @@ struct TextEncoding {
   std::string_view name = "UTF-8";  // as iconv calls it
   std::size_t mark_bytes = 0;       // of the byte order mark; 0: there is none
 };
-// By the mark, or by the zero bytes of UTF-16. `start` has the first four bytes, or the whole of a shorter text.
+// By the mark; without one it is UTF-8. `start` has the first four bytes, or the whole of a shorter text.
 [[nodiscard]] TextEncoding encoding_of(std::string_view start) noexcept;
 
 // Converts a text to UTF-8, piece by piece. One thread at a time.

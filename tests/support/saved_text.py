@@ -18,6 +18,5 @@ WAYS_TO_SAVE: dict[str, Callable[[str], bytes]] = {
     "bom and crlf": lambda text: codecs.BOM_UTF8 + crlf(text).encode(),
     "utf-16le": lambda text: codecs.BOM_UTF16_LE + crlf(text).encode("utf-16-le"),
     "utf-16be": lambda text: codecs.BOM_UTF16_BE + text.encode("utf-16-be"),
-    "utf-16le without bom": lambda text: text.encode("utf-16-le"),
     "utf-32le": lambda text: codecs.BOM_UTF32_LE + text.encode("utf-32-le"),
 }

@@ -72,7 +72,7 @@ std::optional<Problem> AdminHandlers::history(const Request& request, Response& 
   constexpr std::string_view since = "since=";
   std::uint64_t since_ms = 0;
   if (request.query.starts_with(since)) {
-    const auto text = percent_decode(request.query.substr(since.size()));
+    const auto text = decode_parameter(request.query.substr(since.size()));
     const auto time = text ? parse_rfc3339(*text) : std::nullopt;
     if (!time) return Problem{"query-invalid", "'since' must be a time such as 2026-12-31T12:00:00Z"};
     since_ms = *time;

@@ -123,7 +123,7 @@ std::optional<Problem> parse_upload_query(std::string_view query, UploadQuery& i
     into.version = *version;
   }
   if (!given->contains("expires_at")) return std::nullopt;
-  into.expires_at_ms = parse_time(percent_decode((*given)["expires_at"]).value_or(""));
+  into.expires_at_ms = parse_time(decode_parameter((*given)["expires_at"]).value_or(""));
   if (into.expires_at_ms) return std::nullopt;
   return Problem{"ttl-invalid", "'expires_at' is a time like 2026-11-23T21:00:00.123Z"};
 }

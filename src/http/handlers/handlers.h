@@ -64,6 +64,8 @@ Task<std::optional<Problem>> show_operation(const Services& services, Request& r
 
 // A key as a path has it, and as the query of an operation has it.
 [[nodiscard]] std::optional<Problem> decode_key(std::string_view encoded, std::optional<Key>& into);
+// The same for a key in a query.
+[[nodiscard]] std::optional<Problem> decode_key_parameter(std::string_view encoded, std::optional<Key>& into);
 [[nodiscard]] std::optional<Problem> parse_operation_query(std::string_view query, std::optional<Key>& into);
 
 [[nodiscard]] std::optional<Problem> answer_read(const Request& request, Result<ReadAnswer> found, Response& response);
@@ -135,11 +137,8 @@ Task<std::optional<Problem>> search_keys(const Services& services, Request& requ
 [[nodiscard]] std::optional<Problem> parse_list_query(std::string_view query, ListQuery& into);
 // Nothing but a prefix and where to continue.
 [[nodiscard]] bool has_only_prefix(const ListQuery& query);
-// Fills `request.list` and checks the right to its prefix. If a '+' has two readings (http/protocol/query_readings.h)
-// and the client has the right to both, it sets `request.other_query`.
+// Fills `request.list` and checks the right to its prefix.
 [[nodiscard]] std::optional<Problem> admit_list(Request& request, Right right);
-// Of these two, leaves the one in `request.list` that has keys. If both have, that is a problem.
-Task<std::optional<Problem>> choose_reading(const Services& services, Request& request);
 
 // ---- watch.cc
 

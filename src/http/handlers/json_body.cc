@@ -77,7 +77,7 @@ bool claims_json(std::string_view content_type) {
 }
 
 ValueForm form_unless_json(std::string_view bytes, std::string_view content_type) {
-  return is_utf8(bytes) && !declares_wide_text(content_type) ? ValueForm::text : ValueForm::bytes;
+  return is_utf8(bytes) && !declares_other_text(bytes, content_type) ? ValueForm::text : ValueForm::bytes;
 }
 
 Task<bool> is_long_json(std::string_view text, Turn* turn) {

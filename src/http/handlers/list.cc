@@ -234,11 +234,6 @@ Task<std::optional<Problem>> answer_lines(const Services& services, Request& req
   co_return std::nullopt;
 }
 
-Task<std::optional<Problem>> list_chosen_reading(const Services& services, Request& request, Response& response) {
-  if (auto problem = co_await choose_reading(services, request)) co_return problem;
-  co_return co_await list_keys(services, request, response);
-}
-
 // ---- Count and delete keys
 
 constexpr std::chrono::seconds step_time{1};
@@ -302,7 +297,6 @@ Task<Result<ListPage>> read_list_page(const Services& services, const Request& r
 }
 
 Task<std::optional<Problem>> list_keys(const Services& services, Request& request, Response& response) {
-  if (request.other_query) return list_chosen_reading(services, request, response);
   if (request.list.count) return count_or_delete_keys(services, request, response);
   const bool lines = accepts_json_lines(request.head.header(Header::accept).value_or(""));
   if (request.list.has_filter()) {
@@ -320,9 +314,6 @@ Task<std::optional<Problem>> list_keys(const Services& services, Request& reques
 }
 
 Task<std::optional<Problem>> count_or_delete_keys(const Services& services, Request& request, Response& response) {
-  if (request.other_query) {
-    if (auto problem = co_await choose_reading(services, request)) co_return problem;
-  }
   const bool deletes = request.head.method == Method::remove;
   const Deadline deadline = Deadline::after(request.begun, services.store_timeout);
   bool owes_hint = deletes && !request.list.after;

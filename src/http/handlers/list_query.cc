@@ -8,7 +8,6 @@
 #include "core/text.h"
 #include "http/handlers/handlers.h"
 #include "http/protocol/field_values.h"
-#include "http/protocol/query_readings.h"
 #include "http/protocol/spellings.h"
 #include "http/server/access.h"
 
@@ -16,7 +15,7 @@ namespace armazem::http {
 namespace {
 
 std::optional<Problem> decode_prefix(std::string_view name, std::string_view encoded, std::string& into) {
-  auto decoded = percent_decode(encoded);
+  auto decoded = decode_parameter(encoded);
   if (!decoded) {
     return Problem{"percent-encoding-invalid",
                    "a '%' in the " + std::string(name) + " is not followed by two hex digits"};
@@ -29,7 +28,7 @@ std::optional<Problem> decode_prefix(std::string_view name, std::string_view enc
 }
 
 std::optional<Problem> parse_types(std::string_view encoded, unsigned& into) {
-  const std::string names = percent_decode(encoded).value_or("");
+  const std::string names = decode_parameter(encoded).value_or("");
   Problem unknown{"query-invalid", "'type' is string, hash, set, list, zset or stream, or several with commas"};
   for (const std::string_view name : split(names, ',')) {
     const auto* const row = std::ranges::find(shape_rows, name, &ShapeRow::name);
@@ -45,26 +44,6 @@ std::optional<Problem> parse_filter(std::optional<std::string_view> match, std::
   if (auto problem = types ? parse_types(*types, into.shapes) : std::nullopt) return problem;
   if (!into.has_filter() || (into.keys_only && into.delimiter.empty())) return std::nullopt;
   return Problem{"query-invalid", "'match' and 'type' need 'keys_only', and do not go with 'delimiter' or 'count'"};
-}
-
-// `by_delimiter`: only keys count that the delimiter groups.
-Task<Result<bool>> finds_keys(const Services& services, const Request& request, const ListQuery& query,
-                              bool by_delimiter) {
-  const Deadline deadline = Deadline::after(request.begun, services.store_timeout);
-  ListRequest asked;
-  asked.prefix = query.prefix;
-  asked.entries_max = 1;
-  asked.keys_only = true;
-  asked.prefixes_only = by_delimiter;
-  if (by_delimiter) asked.delimiter = query.delimiter;
-  while (!deadline.expired(MonotonicClock::now())) {
-    const Result<ListPage> page = co_await read_list_page(services, request, asked, deadline);
-    if (!page) co_return fail(page.error());
-    const bool found = !page->entries.empty() || !page->prefixes.empty();
-    if (found || !page->next_after) co_return found;
-    asked.after = page->next_after;
-  }
-  co_return fail(ErrorCode::overloaded, "finding out what '+' means took too long; write %20 or %2B for it");
 }
 
 }  // namespace
@@ -125,44 +104,8 @@ std::optional<Problem> parse_list_query(std::string_view query, ListQuery& into)
 }
 
 std::optional<Problem> admit_list(Request& request, Right right) {
-  QueryReadings readings = readings_of(request.query);
-  std::optional<Problem> problem = parse_list_query(readings.likely, request.list);
-  const auto allowed = [&](const ListQuery& query) {
-    return Access::still_allowed(request.identity, right, query.prefix);
-  };
-  ListQuery other;
-  if (readings.other && !parse_list_query(*readings.other, other) && allowed(other)) {
-    if (!problem && allowed(request.list)) {
-      request.other_query = std::move(*readings.other);
-    } else if (problem || readings.even || right == Right::read) {  // the cursor or the API key tells
-      request.list = std::move(other);
-      problem.reset();
-    }
-  }
-  return problem ? problem : Access::check(request, right, request.list.prefix);
-}
-
-Task<std::optional<Problem>> choose_reading(const Services& services, Request& request) {
-  ListQuery other;
-  const std::string other_query = std::exchange(request.other_query, std::nullopt).value_or("");
-  if (auto problem = parse_list_query(other_query, other)) co_return problem;
-  const bool by_delimiter = other.prefix == request.list.prefix;
-  if (other.match != request.list.match) {
-    co_return Problem{"query-invalid", "a '+' in 'match' may be a space or a plus sign; write %20 or %2B for it"};
-  }
-  const Result<bool> other_has_keys = co_await finds_keys(services, request, other, by_delimiter);
-  if (!other_has_keys) co_return problem_of(other_has_keys.error());
-  if (!*other_has_keys) co_return std::nullopt;
-  const Result<bool> has_keys = co_await finds_keys(services, request, request.list, by_delimiter);
-  if (!has_keys) co_return problem_of(has_keys.error());
-  // Keys that the client has probably not named are shown, but never deleted.
-  if (*has_keys || (request.head.method == Method::remove && !readings_of(request.query).even)) {
-    co_return Problem{"query-invalid",
-                      "a '+' in the query may be a space or a plus sign, and that decides which keys are meant; write "
-                      "%20 for a space or %2B for a plus sign"};
-  }
-  request.list = std::move(other);
-  co_return std::nullopt;
+  if (auto problem = parse_list_query(request.query, request.list)) return problem;
+  return Access::check(request, right, request.list.prefix);
 }
 
 }  // namespace armazem::http

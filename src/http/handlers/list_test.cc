@@ -282,8 +282,8 @@ TEST(ListQueryTest, NothingAskedFor) {
 
 TEST(ListQueryTest, Everything) {
   const std::string cursor = encode_list_cursor("a/b +", "a/b +c");
-  const ListQuery query = understood("limit=7&keys_only=true&after=" + cursor + "&values=base64&prefix=a/b%20+");
-  EXPECT_EQ(query.prefix, "a/b +") << "a plus is a plus";
+  const ListQuery query = understood("limit=7&keys_only=true&after=" + cursor + "&values=base64&prefix=a/b+%2B");
+  EXPECT_EQ(query.prefix, "a/b +");
   EXPECT_EQ(query.after, "a/b +c");
   EXPECT_EQ(query.limit, 7U);
   EXPECT_TRUE(query.keys_only);

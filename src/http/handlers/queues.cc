@@ -12,7 +12,6 @@
 #include "http/handlers/collection_json.h"
 #include "http/handlers/collections.h"
 #include "http/protocol/field_values.h"
-#include "http/protocol/query_readings.h"
 #include "http/server/access.h"
 #include "http/server/no_room.h"
 #include "service/stream_group_reads.h"
@@ -47,16 +46,15 @@ struct QueueQueryForm {
 // It also checks the permission on each key.
 std::optional<Problem> parse_queue_query(const Request& request, const QueueQueryForm& form, QueueQuery& into) {
   Problem wrong{"query-invalid", "this path takes " + std::string(form.usage)};
-  const std::string whole = readings_of(request.query).likely;
-  for (std::string_view rest = whole; !rest.empty();) {
+  for (std::string_view rest = request.query; !rest.empty();) {
     const auto [name, value] = take_parameter(rest);
     if (name == "key" && into.keys.size() < form.keys_max) {
       std::optional<Key> key;
-      if (auto problem = decode_key(value.value_or(""), key)) return problem;
+      if (auto problem = decode_key_parameter(value.value_or(""), key)) return problem;
       if (key) into.keys.push_back(std::move(*key));
       continue;
     }
-    std::optional<std::string> text = percent_decode(value.value_or(""));
+    std::optional<std::string> text = decode_parameter(value.value_or(""));
     if (!text) return Problem{"percent-encoding-invalid", "a '%' in the query is not followed by two hex digits"};
     const bool is_known = std::ranges::find(form.others, name) != form.others.end();
     if (!is_known || !into.others.emplace(name, std::move(*text)).second) return wrong;

@@ -268,10 +268,16 @@ std::optional<Problem> decode_key(std::string_view encoded, std::optional<Key>& 
   return parse_key(std::move(*decoded), into);
 }
 
+std::optional<Problem> decode_key_parameter(std::string_view encoded, std::optional<Key>& into) {
+  auto decoded = decode_parameter(encoded);
+  if (decoded) return parse_key(std::move(*decoded), into);
+  return Problem{"percent-encoding-invalid", "a '%' in the key is not followed by two hex digits"};
+}
+
 std::optional<Problem> parse_operation_query(std::string_view query, std::optional<Key>& into) {
   constexpr std::string_view parameter = "key=";
   if (query.starts_with(parameter) && query.find('&') == query.npos)
-    return decode_key(query.substr(parameter.size()), into);
+    return decode_key_parameter(query.substr(parameter.size()), into);
   return Problem{"query-invalid", "an operation is asked for with ?key=, the key percent-encoded"};
 }
 
@@ -279,16 +285,6 @@ Task<std::optional<Problem>> show_operation(const Services& services, Request& r
   const Deadline deadline = Deadline::after(request.begun, services.store_timeout);
   Result<OperationState> state = co_await services.operations->look_up(*request.key, request.operation, deadline);
   if (!state) co_return problem_of(state.error());
-  std::optional<Key> other;  // of two readings of '+', the one that knows the write is meant
-  if (state->status != OperationState::Status::applied && request.other_query &&
-      !parse_operation_query(*request.other_query, other)) {
-    Result<OperationState> second = co_await services.operations->look_up(*other, request.operation, deadline);
-    if (!second) co_return problem_of(second.error());
-    if (second->status == OperationState::Status::applied) {
-      state = std::move(second);
-      request.key = std::move(other);
-    }
-  }
   response.headers.append("Content-Type: application/json\r\nCache-Control: no-store\r\n");
   if (state->status == OperationState::Status::pending) response.headers.append("Retry-After: 1\r\n");
   std::string& body = response.body;

@@ -7,7 +7,6 @@
 
 #include "core/limits.h"
 #include "core/text.h"
-#include "http/handlers/watch_readings.h"
 #include "http/protocol/field_values.h"
 #include "http/protocol/spellings.h"
 #include "http/server/access.h"
@@ -69,8 +68,8 @@ class WatchStream final : public BodyStream {
 
 Problem bad_query() {
   return {"query-invalid",
-          "a watch understands ?prefix= or ?key=, ?keys_only, ?expiries, and ?last_event_id= where no header can be "
-          "sent; percent-encoded"};
+          "a watch understands ?prefix= or ?key=, ?keys_only, and ?last_event_id= where no header can be sent; "
+          "percent-encoded"};
 }
 
 std::optional<Problem> parse_event_id(std::string_view id, WatchRequest& into) {
@@ -96,19 +95,22 @@ std::optional<Problem> parse_watch(std::string_view query, std::optional<std::st
   std::optional<std::string> event_id(last_event_id);
   bool filtered = false;
   std::optional<bool> keys_only;
-  std::optional<bool> expiries;
+  into.filter.expiries = true;
   while (!query.empty()) {
     const auto [name, encoded] = take_parameter(query);
-    if (name == "keys_only" || name == "expiries") {
-      std::optional<bool>& flag = name == "keys_only" ? keys_only : expiries;
-      if (flag) return bad_query();
-      flag = parse_flag(encoded.value_or(""));
-      if (!flag) return bad_query();
-      (name == "keys_only" ? into.filter.keys_only : into.filter.expiries) = *flag;
+    if (name == "keys_only") {
+      if (keys_only) return bad_query();
+      keys_only = parse_flag(encoded.value_or(""));
+      if (!keys_only) return bad_query();
+      into.filter.keys_only = *keys_only;
       continue;
     }
+    if (name == "expiries") {
+      if (parse_flag(encoded.value_or("")) == true) continue;
+      return Problem{"query-invalid", "every watch has expiries; leave out ?expiries, and skip the event 'expire'"};
+    }
     if (!encoded) return bad_query();
-    auto value = percent_decode(*encoded);
+    auto value = decode_parameter(*encoded);
     if (!value) return Problem{"percent-encoding-invalid", "a '%' in the query is not followed by two hex digits"};
     if (name == "last_event_id") {
       if (!event_id) event_id = std::move(value);
@@ -156,8 +158,8 @@ ChangeText change_event(std::string_view log_id, const Change& change) {
 
 Task<std::optional<Problem>> watch_changes(const Services& services, Request& request, Response& response) {
   WatchRequest asked;
-  std::vector<ChangeFilter> either;
-  if (auto problem = admit_watch(request, asked, either)) co_return problem;
+  if (auto problem = parse_watch(request.query, request.head.header(Header::last_event_id), asked)) co_return problem;
+  if (auto problem = Access::check(request, Right::read, asked.filter.text)) co_return problem;
   const Result<ChangeLogState> log = co_await services.changes->state();
   if (!log) co_return problem_of(log.error());
   LogPoint after = log->newest;
@@ -172,11 +174,8 @@ Task<std::optional<Problem>> watch_changes(const Services& services, Request& re
   }
   // X-Accel-Buffering: otherwise NGINX would gather events.
   response.headers.append("Content-Type: text/event-stream\r\nCache-Control: no-store\r\nX-Accel-Buffering: no\r\n");
-  const Identity identity = either.empty() ? request.identity : Identity();  // else only_events_of checks the rights
-  response.stream = std::make_unique<WatchStream>(*services.changes, std::move(asked.filter), identity, log->id, after,
-                                                  std::move(opening));
-  if (!either.empty())
-    response.stream = only_events_of(std::move(either), request.identity, std::move(response.stream));
+  response.stream = std::make_unique<WatchStream>(*services.changes, std::move(asked.filter), request.identity, log->id,
+                                                  after, std::move(opening));
   co_return std::nullopt;
 }
 

@@ -20,7 +20,7 @@ using std::string_view_literals::operator""sv;
 // The names that iconv knows. Only these reach it, because a name makes it load code. None has shift states, so text
 // can be converted in pieces.
 constexpr auto charset_names = std::to_array<std::string_view>(
-    {"UTF-8",        "UTF-16",       "UTF-16LE",     "UTF-16BE",     "UTF-32",       "UTF-32LE",     "UTF-32BE",
+    {"UTF-8",        "UTF-16LE",     "UTF-16BE",     "UTF-32LE",     "UTF-32BE",
      "ISO-8859-1",   "ISO-8859-2",   "ISO-8859-3",   "ISO-8859-4",   "ISO-8859-5",   "ISO-8859-6",   "ISO-8859-7",
      "ISO-8859-8",   "ISO-8859-9",   "ISO-8859-13",  "ISO-8859-15",  "ISO-8859-16",  "WINDOWS-874",  "WINDOWS-1250",
      "WINDOWS-1251", "WINDOWS-1252", "WINDOWS-1253", "WINDOWS-1254", "WINDOWS-1255", "WINDOWS-1256", "WINDOWS-1257",
@@ -31,9 +31,12 @@ struct CharsetSign {
   std::string_view sign;
   std::string_view charset;
 };
+// "utf-16" without a mark is little-endian, as in browsers and .NET.
 constexpr auto charset_aliases = std::to_array<CharsetSign>({{"us-ascii", "UTF-8"},
                                                              {"ascii", "UTF-8"},
                                                              {"utf-8-sig", "UTF-8"},
+                                                             {"utf-16", "UTF-16LE"},
+                                                             {"utf-32", "UTF-32LE"},
                                                              {"latin1", "ISO-8859-1"},
                                                              {"cp1250", "WINDOWS-1250"},
                                                              {"cp1251", "WINDOWS-1251"},
@@ -66,16 +69,6 @@ std::optional<EncodedText> marked_text(std::string_view bytes) noexcept {
     if (bytes.starts_with(mark)) return EncodedText{bytes.substr(mark.size()), charset};
   }
   return std::nullopt;
-}
-
-// "utf-16" without a mark is big-endian by RFC 2781, but .NET writes little-endian. The zeros of ASCII tell which.
-std::string_view with_byte_order(std::string_view charset, std::string_view bytes) noexcept {
-  if (charset == "UTF-32") return bytes.starts_with('\0') && !bytes.ends_with('\0') ? "UTF-32BE" : "UTF-32LE";
-  if (charset != "UTF-16") return charset;
-  constexpr std::size_t sample_bytes = 256;
-  std::array<std::size_t, 2> zeros{};
-  for (std::size_t i = 0; i < std::min(bytes.size(), sample_bytes); ++i) zeros[i % 2] += bytes[i] == '\0' ? 1U : 0U;
-  return zeros[0] > zeros[1] ? "UTF-16BE" : "UTF-16LE";
 }
 
 class Utf8Converter {
@@ -123,10 +116,12 @@ bool has_no_other_charset(std::string_view content_type) noexcept {
 
 bool is_known_charset(std::string_view label) { return find_charset(label).has_value(); }
 
-bool declares_wide_text(std::string_view content_type) {
+bool declares_other_text(std::string_view bytes, std::string_view content_type) {
   if (has_no_other_charset(content_type)) return false;
-  const auto text = declared_text({}, content_type);
-  return text && is_wide_charset(text->charset);
+  const auto text = declared_text(bytes, content_type);
+  if (!text || text->charset == utf8_charset) return false;
+  const auto is_ascii = [](char c) { return static_cast<unsigned char>(c) < 0x80; };
+  return is_wide_charset(text->charset) || !std::ranges::all_of(bytes, is_ascii);
 }
 
 std::optional<EncodedText> declared_text(std::string_view bytes, std::string_view content_type) {
@@ -135,19 +130,15 @@ std::optional<EncodedText> declared_text(std::string_view bytes, std::string_vie
   if (const auto marked = marked_text(bytes)) return marked;
   const auto charset = find_charset(media->charset.value_or(utf8_charset));
   if (!charset) return std::nullopt;
-  return EncodedText{bytes, with_byte_order(*charset, bytes)};
+  return EncodedText{bytes, *charset};
 }
 
 EncodedText json_text(std::string_view bytes, std::string_view content_type) {
   if (const auto marked = marked_text(bytes)) return *marked;
-  if (bytes.size() >= 4 && (bytes[0] == '\0' || bytes[1] == '\0')) {
-    const bool four_bytes = bytes[1] == '\0' && bytes[2] == '\0';
-    return {bytes, with_byte_order(four_bytes ? "UTF-32" : "UTF-16", bytes)};
-  }
   if (has_no_other_charset(content_type)) return {bytes};
   const auto media = parse_media_type(content_type);
   const auto charset = media && media->charset ? find_charset(*media->charset) : std::nullopt;
-  return {bytes, charset && !is_wide_charset(*charset) ? *charset : utf8_charset};
+  return {bytes, charset.value_or(utf8_charset)};
 }
 
 std::optional<std::string_view> take_as_utf8(EncodedText& text, std::size_t bytes_max, std::string& buffer) {

@@ -21,14 +21,13 @@ struct EncodedText {
 // Whether text can be read whose Content-Type has this `charset`.
 [[nodiscard]] bool is_known_charset(std::string_view label);
 
-// Whether the Content-Type declares text in UTF-16 or UTF-32. Such bytes may be valid UTF-8, too, but mean something
-// else.
-[[nodiscard]] bool declares_wide_text(std::string_view content_type);
+// Whether the Content-Type gives these bytes another meaning than UTF-8 would.
+[[nodiscard]] bool declares_other_text(std::string_view bytes, std::string_view content_type);
 
 // A byte order mark decides, then the Content-Type. nullopt: the type is not one of text, or its charset is unknown.
 [[nodiscard]] std::optional<EncodedText> declared_text(std::string_view bytes, std::string_view content_type);
 
-// The same for bytes that must be JSON. That begins with ASCII, so UTF-16 and UTF-32 need no declaration.
+// The same for bytes that must be JSON, whatever the type is. Without a known charset, they are UTF-8.
 [[nodiscard]] EncodedText json_text(std::string_view bytes, std::string_view content_type);
 
 // Takes whole characters, of at most `bytes_max` bytes (4 or more), off the text and returns them as UTF-8. The result

@@ -124,6 +124,12 @@ QueryParameter take_parameter(std::string_view& query) noexcept {
   return {parameter.substr(0, equals), parameter.substr(equals + 1)};
 }
 
+std::optional<std::string> decode_parameter(std::string_view encoded) {
+  std::string spaced(encoded);
+  std::ranges::replace(spaced, '+', ' ');
+  return percent_decode(spaced);
+}
+
 std::optional<EntityTags> parse_entity_tags(std::string_view value) {
   const auto is_etagc = [](char c) { return c == '!' || (c > '"' && c != 0x7F) || c < 0; };
   std::string_view rest = trim(value);

@@ -30,6 +30,8 @@ struct QueryParameter {
   std::optional<std::string_view> value;  // nullopt: there is no '='
 };
 [[nodiscard]] QueryParameter take_parameter(std::string_view& query) noexcept;
+// Decodes the value of a parameter, in which '+' is a space, as in HTML forms. nullopt: a '%' lacks its two hex digits.
+[[nodiscard]] std::optional<std::string> decode_parameter(std::string_view encoded);
 
 // RFC 9110, section 8.8.3: an opaque tag, without its quotes.
 struct EntityTag {

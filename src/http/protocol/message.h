@@ -171,7 +171,6 @@ struct Request {
   std::optional<Key> key;  // of store_key and operation
   Version operation;  // of operation
   std::string_view query;  // without the '?'
-  std::optional<std::string> other_query;  // what else a '+' in it may mean, until the store has told
   std::string_view path;  // without the query
   bool raw = false;  // ?raw
   bool has_collection_query = false;  // See http/handlers/collection_query.h.

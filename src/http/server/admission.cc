@@ -9,7 +9,6 @@
 #include "http/handlers/handlers.h"
 #include "http/protocol/charsets.h"
 #include "http/protocol/field_values.h"
-#include "http/protocol/query_readings.h"
 #include "http/protocol/spellings.h"
 #include "http/server/access.h"
 #include "http/server/routes.h"
@@ -184,19 +183,7 @@ std::optional<Problem> admit_operation(Request& request, Right right, HybridCloc
   const Result<Version> operation = Version::parse(path_below(request));
   if (!operation) return Problem{"version-invalid", operation.error().message};
   request.operation = *operation;
-  QueryReadings readings = readings_of(request.query);
-  if (auto problem = parse_operation_query(readings.likely, request.key)) return problem;
-  const auto allowed = [&request, right](const Key& key) {
-    return Access::still_allowed(request.identity, right, key.text());
-  };
-  std::optional<Key> other;
-  if (readings.other && !parse_operation_query(*readings.other, other) && allowed(*other)) {
-    if (allowed(*request.key)) {
-      request.other_query = std::move(*readings.other);
-    } else {
-      request.key = std::move(other);
-    }
-  }
+  if (auto problem = parse_operation_query(request.query, request.key)) return problem;
   return Access::check(request, right, request.key->text());
 }
 

@@ -16,7 +16,7 @@ EAGER_PURGE = "--purge-interval", "100ms", "--retention", "1s"
 KEYS = [f"session/{number}" for number in range(100)]
 
 
-def test_only_a_watch_that_asks_gets_the_expiry(server, client, key):
+def test_every_watch_gets_the_expiry(server, client, key):
     with (
         contextlib.closing(EventStream(server.address, f"key={key}&expiries")) as asking,
         contextlib.closing(EventStream(server.address, f"key={key}")) as other,
@@ -26,13 +26,14 @@ def test_only_a_watch_that_asks_gets_the_expiry(server, client, key):
         assert (expired.kind, expired.data["key"], expired.data["version"]) == ("expire", key, version)
         assert expired.data["expires_at"] == written.data["expires_at"]
         assert client.put(key, b"next", {"If-None-Match": "*"}).status == 201
-        assert [other.next().kind, other.next().kind, asking.next().kind] == ["put"] * 3
-    with contextlib.closing(EventStream(server.address, f"key={key}&expiries", {"Last-Event-ID": written.id})) as late:
+        assert [other.next().kind, other.next().kind, asking.next().kind] == ["put", "expire", "put"]
+    with contextlib.closing(EventStream(server.address, f"key={key}", {"Last-Event-ID": written.id})) as late:
         assert late.next().data == expired.data
+    assert client.request("GET", "/watch?expiries=false").status == 400
 
 
 def test_a_touch_moves_the_event(server, client, key):
-    with contextlib.closing(EventStream(server.address, f"prefix={key}&expiries")) as watch:
+    with contextlib.closing(EventStream(server.address, f"prefix={key}")) as watch:
         operations = put(key + "/renewed", 1, ttl=1), touch(key + "/renewed", ttl=3600), put(key + "/left", 1, ttl=1)
         results_of(send(client, operations))
         events = [watch.next() for _ in range(4)]

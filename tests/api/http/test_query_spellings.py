@@ -1,14 +1,11 @@
 """Queries as libraries write them: '+' for a space, and their own words for true."""
 
 import contextlib
-from collections.abc import Callable
-from pathlib import Path
 from typing import Any
 from urllib.parse import urlencode
 
 import pytest
 
-from support import api_keys
 from support.checks import assert_problem, version_of
 from support.client import Client
 from support.server import Server
@@ -24,110 +21,40 @@ def keys_of(client: Client, query: str, headers: Any = ()) -> list[str]:
 
 
 @pytest.mark.parametrize("spelling", SPELLINGS)
-@pytest.mark.parametrize("stored", ["a b/1", "a+b/1"])
-def test_a_plus_finds_the_keys_that_exist(client: Client, key: str, spelling: str, stored: str) -> None:
-    client.put(key + stored, b"x")
-    assert keys_of(client, f"prefix={key}{spelling}") == [key + stored]
-    assert client.request("GET", f"/store?prefix={key}{spelling}&count").json()["count"] == 1
-
-
-@pytest.mark.parametrize("spelling", SPELLINGS)
-@pytest.mark.parametrize("method", ["GET", "DELETE"])
-def test_both_readings_have_keys(client: Client, key: str, spelling: str, method: str) -> None:
-    client.put(key + "a b/1", b"x")
+def test_a_plus_is_a_space_whatever_is_stored(client: Client, key: str, spelling: str) -> None:
     client.put(key + "a+b/1", b"x")
-    detail = assert_problem(client.request(method, f"/store?prefix={key}{spelling}"), 400, "query-invalid")["detail"]
-    assert "%20" in detail
-    assert "%2B" in detail
-    assert keys_of(client, f"prefix={key}a%20b") == [key + "a b/1"]
+    for expected in [], [key + "a b/1"]:
+        assert keys_of(client, f"prefix={key}{spelling}") == expected
+        assert client.request("GET", f"/store?prefix={key}{spelling}&count").json()["count"] == len(expected)
+        assert client.request("DELETE", f"/store?prefix={key}{spelling}").json() == {"deleted": len(expected)}
+        client.put(key + "a b/1", b"x")
     assert keys_of(client, f"prefix={key}a%2Bb") == [key + "a+b/1"]
 
 
-@pytest.mark.parametrize(
-    ("spelling", "stored", "deleted"),
-    [
-        ("a+b%2F", "a b/1", True),
-        ("a+b%2F", "a+b/1", False),
-        ("a+b/", "a+b/1", True),
-        ("a+b/", "a b/1", False),
-        ("a+b", "a b/1", True),
-        ("a+b", "a+b/1", True),
-    ],
-)
-def test_a_delete_never_takes_the_unlikely_reading(
-    client: Client, key: str, spelling: str, stored: str, deleted: bool
-) -> None:
-    client.put(key + stored, b"x")
-    assert client.request("DELETE", f"/store?prefix={key}{spelling}").status == (200 if deleted else 400)
-    assert client.get(key + stored).status == (404 if deleted else 200)
-
-
-def test_a_query_that_has_both_signs_has_one_meaning(client: Client, key: str) -> None:
-    for stored in ("c++ 1", "c+++1", "c   1"):
+def test_a_query_with_both_signs(client: Client, key: str) -> None:
+    for stored in ("C++ primer", "C+++1", "C   1"):
         client.put(key + stored, b"x")
-    assert keys_of(client, urlencode({"prefix": key + "c++ "})) == [key + "c++ 1"]
-    assert keys_of(client, f"prefix={key}c++%20") == [key + "c++ 1"]
+    assert keys_of(client, urlencode({"prefix": key + "C++ "})) == [key + "C++ primer"]
+    assert keys_of(client, f"prefix={key}C++%20") == [key + "C   1"]
+    assert client.request("DELETE", f"/store?prefix={key}C+").json() == {"deleted": 1}
+    assert keys_of(client, f"prefix={key}") == [key + "C++ primer", key + "C+++1"]
 
 
-def test_the_cursor_keeps_the_reading(client: Client, key: str) -> None:
-    client.put(key + "a b1", b"x")
-    client.put(key + "a b2", b"x")
-    first = client.request("GET", f"/store?prefix={key}a+b&limit=1&after=").json()
-    client.put(key + "a+b3", b"x")
-    assert keys_of(client, f"prefix={key}a+b&after={first['next']}") == [key + "a b2"]
+def test_every_parameter_has_the_same_rule(client: Client, key: str) -> None:
+    client.put(key + "a+b", b"x")
+    version = version_of(client.put_json(key + "a b", ["job"], type="list"))
+    assert client.request("GET", f"/store?prefix={key}&delimiter=+").json()["prefixes"] == [f"{key}a "]
+    assert keys_of(client, f"prefix={key}&keys_only&match=*a+b") == [key + "a b"]
+    assert client.request("GET", f"/operations/{version}?key={key}a+b").json()["key"] == key + "a b"
+    assert client.request("GET", f"/queues/lengths?key={key}a+b").json()["lengths"][0]["count"] == 1
 
 
-@pytest.mark.parametrize("delimiter", [" ", "+"])
-def test_a_plus_as_the_delimiter(client: Client, key: str, delimiter: str) -> None:
-    client.put(f"{key}a{delimiter}1", b"x")
-    assert client.request("GET", f"/store?prefix={key}&delimiter=+").json()["prefixes"] == [f"{key}a{delimiter}"]
-
-
-@pytest.mark.parametrize("stored", ["a b", "a+b"])
-def test_an_operation_is_found_by_either_reading(client: Client, key: str, stored: str) -> None:
-    version = version_of(client.put(key + stored, b"x"))
-    state = client.request("GET", f"/operations/{version}?key={key}a+b").json()
-    assert (state["key"], state["status"]) == (key + stored, "applied")
-
-
-@pytest.mark.parametrize(
-    ("query", "seen"),
-    [
-        ("prefix={}a+b%2F", ["a b/1"]),
-        ("prefix={}a+b/", ["a+b/1"]),
-        ("key={}a+b%2F1", ["a b/1"]),
-        ("prefix={}a+b", ["a b/1", "a+b/1", "a b"]),
-        ("key={}a+b", ["a b"]),
-    ],
-)
-def test_a_watch(server: Server, client: Client, key: str, query: str, seen: list[str]) -> None:
+@pytest.mark.parametrize("query", ["prefix={}a+b/", "prefix={}a+b", "key={}a+b/1"])
+def test_a_watch(server: Server, client: Client, key: str, query: str) -> None:
     with contextlib.closing(EventStream(server.address, query.format(key) + "&keys_only=False")) as watch:
-        for value in ("first", "second"):
-            for stored in ("a-b/1", "a b/1", "a+b/1", "a b"):
-                client.put(key + stored, value.encode())
-            events = [watch.next().data for _ in seen]
-            assert [(event["key"], event["value"]) for event in events] == [(key + one, value) for one in seen]
-
-
-@pytest.mark.slow
-def test_keys_that_the_client_may_not_read_play_no_part(
-    start_server: Callable[..., Server], make_client: Callable[..., Client], tmp_path: Path
-) -> None:
-    file = tmp_path / "keys.jsonl"
-    writer = api_keys.bearer(api_keys.create(file, "--allow", "write"))
-    readers = {
-        prefix: api_keys.bearer(api_keys.create(file, "--allow", "read", "--prefix", prefix))
-        for prefix in ("a b", "a+b")
-    }
-    server = start_server("--keys", file)
-    client = make_client(server)
-    for prefix, reader in readers.items():
-        with contextlib.closing(EventStream(server.address, "prefix=a+b", reader)) as watch:
-            for stored in readers:
-                client.put(stored, b"x", writer)
-            assert watch.next().data["key"] == prefix
-        assert keys_of(client, "prefix=a+b", reader) == [prefix]
-        assert_problem(client.request("GET", "/store?prefix=a+c", reader), 403, "forbidden")
+        for stored in ("a+b/1", "a b/1"):
+            client.put(key + stored, b"x")
+        assert watch.next().data["key"] == key + "a b/1"
 
 
 @pytest.mark.parametrize(

@@ -24,7 +24,7 @@ ENCODINGS = {
     "dotnet-unicode": ("utf-16-le", b"", "application/json; charset=utf-16"),
     "utf16be": ("utf-16-be", b"", "application/json; charset=utf-16be"),
     "utf32": ("utf-32-le", codecs.BOM_UTF32_LE, "application/json"),
-    "utf32be": ("utf-32-be", b"", "application/json; charset=utf-32"),
+    "utf32be": ("utf-32-be", b"", "application/json; charset=utf-32be"),
     "latin1": ("latin-1", b"", "application/json;charset=ISO-8859-1"),
     "ansi": ("cp1252", b"", 'application/json; charset="windows-1252"'),
     "utf8-alias": ("utf-8", b"", "application/json; charset=utf8"),
@@ -178,6 +178,7 @@ def test_encodings_of_json(client: Client, key: str, how: str, repeats: int, pat
     ("charset", "text"),
     [
         ("ISO-8859-1", "Olá"),
+        ("ISO-8859-1", "OlÃ¡"),  # These bytes are valid UTF-8, too.
         ("windows-1252", "5 €"),
         ("utf-16le", "Ola"),
         ("UTF-16BE", "Olá 😀"),
