@@ -81,12 +81,15 @@ Examples:
 )";
 
 constexpr std::string_view restore_examples = R"(
+With --from and --data, stop the server first. Its directory stays beside the new one, as DIRECTORY.replaced-TIME.
+With --to, nothing is replaced.
 A server on the result needs a new, empty archive. To continue the old one, use 'serve --restore-if-empty'.
 
 Examples:
+  armazem restore --from /backup/monday --data /srv/armazem
+  armazem restore --from s3://bucket/shop --data /srv/armazem --at '10 minutes ago'
+  armazem restore --from s3://bucket/shop --to /srv/drill
   armazem doctor --archive s3://bucket/shop      lists the times that can be restored
-  armazem restore --archive s3://bucket/shop --to /srv/restored
-  armazem restore --archive /mnt/backup/shop --to /srv/restored --at '10 minutes ago'
 )";
 
 constexpr std::string_view worker_port = "8100";  // so that one machine may run server and worker with their defaults
@@ -139,14 +142,14 @@ std::vector<FlagSpec> doctor_flags(DoctorRequest& request) {
 }
 
 std::vector<FlagSpec> restore_flags(Invocation& invocation) {
-  FlagSpec to{"--to", "directory", "Directory for the data. It must be new or empty.", into(invocation.restore_to)};
-  to.required = true;
+  RestoreRequest& request = invocation.restore;
   const auto parse_point = [](std::string_view text) { return parse_restore_point(text, SystemTime().wall_ms()); };
   return {
-      to,
+      {"--from", "URL or directory", "A backup, or an archive [--archive].", into(request.from)},
+      {"--to", "directory", "Restore into this new or empty directory, and leave --data as it is.", into(request.to)},
       {"--at", "time",
        "The moment: 2026-12-29T14:03:00Z, a local time like 14:03, '10 minutes ago', or an object's number [the newest].",
-       into(invocation.restore_at, parse_point)}};
+       into(request.point, parse_point)}};
 }
 
 // Parsing stores the command line in the arguments. `script`: of `armazem completion`; `manual`: `armazem man`.
@@ -217,7 +220,7 @@ CommandSpec describe_program(Invocation& invocation, Texts& given, std::string& 
                                "Check the settings of 'serve' and each tier, and say what to do. Changes no data.",
                                doctor_flags(invocation.doctor));
   doctor.footer = doctor_examples;
-  CommandSpec restore = command(Command::restore, "restore", "Make a data directory of a past state of --archive.",
+  CommandSpec restore = command(Command::restore, "restore", "Replace the data directory by a backup or by a state of an archive.",
                                 restore_flags(invocation));
   restore.footer = restore_examples;
 
@@ -272,10 +275,9 @@ Result<std::string> flag_text(const Setting& setting, const cli::ConfigValue& va
   const auto is_of = [&setting](std::initializer_list<std::string_view> kinds) {
     return std::ranges::find(kinds, setting.kind) != kinds.end();
   };
-  if (value.only_named && is_of({"flag"})) return std::string("true");
   if (!value.number.empty() && is_of({"number", "size", "rate"})) return value.number;
   if (value.items.size() == 1) return is_of({"flag", "choice"}) ? io::lower_case(value.items[0]) : value.items[0];
-  if (value.only_named || !is_of({"names", "URLs", "origins", "networks"})) {
+  if (!is_of({"names", "URLs", "origins", "networks"})) {
     return fail(ErrorCode::invalid_argument, "'" + std::string(setting.name) + "' needs one value");
   }
   if (value.items.empty()) return std::string("none");
@@ -331,6 +333,9 @@ Result<void> read_settings(Invocation& invocation, Texts texts, char** environme
     const auto given = texts.find(setting.name);
     if (given != texts.end() && asks_for_default(setting, given->second)) texts.erase(given);
   }
+  if (const std::string& from = invocation.restore.from; !from.empty()) {
+    texts["archive"] = is_data_directory(from) ? "none" : from;
+  }
   if (command == Command::worker) texts.emplace("port", worker_port);
   Settings& settings = invocation.settings;
   if (redis_arguments) {
@@ -353,10 +358,7 @@ Result<void> read_settings(Invocation& invocation, Texts texts, char** environme
       command == Command::doctor) {
     if (auto done = check_server_settings(settings); !done) return done;
   }
-  if (command == Command::restore && settings.archive_url.empty()) {
-    return fail(ErrorCode::invalid_argument,
-                "'restore' needs --archive. A backup needs no restore: it is a data directory");
-  }
+  if (command == Command::restore) return check_restore(invocation.restore, settings, invocation.given.contains("data"));
   return command == Command::serve ? check_access_settings(settings) : Result<void>();
 }
 

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "app/doctor.h"
+#include "app/restore_command.h"
 #include "app/settings.h"
-#include "archive/restore.h"
 #include "cli/client.h"
 #include "cli/server_commands.h"
 
@@ -27,8 +27,7 @@ struct Invocation {
   KeysRequest keys;
   cli::ClientOptions client;
   std::string backup_to;
-  std::string restore_to;
-  archive::RestorePoint restore_at;
+  RestoreRequest restore;
 };
 
 [[nodiscard]] std::variant<Invocation, ExitRequest> parse_command_line(int argc, char** argv, char** environment);

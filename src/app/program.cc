@@ -213,7 +213,7 @@ int run_command(int argc, char** argv) {
     case Command::migrate: return exit_code_of(migrate(settings));
     case Command::doctor: return run_doctor(settings, invocation.doctor, std::cout);
     case Command::backup: return exit_code_of(back_up_data(settings, invocation.backup_to));
-    case Command::restore: return exit_code_of(restore_data(settings, invocation.restore_to, invocation.restore_at));
+    case Command::restore: return exit_code_of(run_restore(settings, invocation.restore));
     case Command::health: return run_health(settings, std::cout, std::cerr);
     case Command::dead_letters: return dead_letters(settings, invocation.dead_letters);
     case Command::keys: return run_keys(settings.keys_file, invocation.keys, SystemTime(), std::cout, std::cerr);

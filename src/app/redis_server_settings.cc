@@ -121,7 +121,7 @@ Result<void> choose_addresses(RedisServerSettings& redis, bool only_loopback) {
               "bind: " + (is_narrowed ? protection : "this machine has none of the addresses"));
 }
 
-// HTTP stays on loopback unless its port is given.
+// There is no HTTP unless its port is given.
 Result<void> choose_listeners(RedisServerSettings& redis, SettingTexts& texts, bool authenticates) {
   const bool has_port = is_given(texts, "redis-port");
   if (!has_port && !is_given(texts, "redis-socket")) {
@@ -142,8 +142,7 @@ Result<void> choose_listeners(RedisServerSettings& redis, SettingTexts& texts, b
   }
   texts["listen"] = exposes_http && is_open ? open->address : "127.0.0.1";
   texts.emplace("port", "0");
-  // If only the permissions of a socket guard the data, a port would let in every user of the machine.
-  redis.serves_http = has_port || exposes_http || authenticates;
+  redis.serves_http = exposes_http;
   return {};
 }
 

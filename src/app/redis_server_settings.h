@@ -16,7 +16,7 @@ inline constexpr const char* image_variable = "ARMAZEM_REDIS_IMAGE";  // The ima
 inline constexpr std::array<std::string_view, 3> redis_server_variables{keep_variable, incomplete_variable,
                                                                         image_variable};
 
-// The server notes its free HTTP port in this file of the store.
+// The server notes its HTTP port in this file of the store.
 inline constexpr std::string_view http_port_file = "HTTP-PORT";
 
 inline constexpr std::string_view redis_server_usage = R"(Usage: armazem redis-server [redis.conf] [--DIRECTIVE VALUE…]…

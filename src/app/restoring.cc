@@ -98,7 +98,8 @@ Result<void> restore_and_take_over(const Settings& settings, const TimeSource& t
   }
 }
 
-Result<void> restore_data(const Settings& settings, const std::string& to, const archive::RestorePoint& point) {
+Result<std::string> restore_archive(const Settings& settings, const std::string& to,
+                                    const archive::RestorePoint& point) {
   const auto bucket = open_archive(settings, true);
   if (!bucket) return fail(bucket.error());
   const Result<archive::ObjectHead> last = archive::choose_state(**bucket, point);
@@ -109,15 +110,13 @@ Result<void> restore_data(const Settings& settings, const std::string& to, const
                           [](const std::string& done) { std::fprintf(stderr, "restoring: %s\n", done.c_str()); }};
     return archive::read_state(**bucket, *last, [&](const auto& object) { return applier(object, *last); });
   };
-  if (Result<void> restored = restore_to(settings.rocksdb, to, {fill}); !restored) return restored;
+  if (Result<void> restored = restore_to(settings.rocksdb, to, {fill}); !restored) return fail(restored.error());
   if (!warning.empty()) std::fprintf(stderr, "armazem: warning: %s\n", warning.c_str());
   if (point.time_ms > last->state_ms() + archive::silence_ms_max) {
     std::fprintf(stderr, "armazem: warning: the archive has nothing from the minutes before %s\n",
                  rfc3339(*point.time_ms).c_str());
   }
-  std::printf("restored the state of %s (object %s) in %s\n", rfc3339(last->state_ms()).c_str(),
-              object_name(last->number).c_str(), to.c_str());
-  return {};
+  return "the state of " + rfc3339(last->state_ms()) + " (object " + object_name(last->number) + ")";
 }
 
 }  // namespace armazem

@@ -349,7 +349,7 @@ constexpr Setting table[] = {
      "while they are paused. A read then takes as long as a write, and fails without a standby."},
     {"lanes", "4", "number", for_worker, PUT { return put_number(s.worker.lanes_max, v, 1, 64); },
      "Batches that a worker may apply at the same time when its queue is long."},
-    {"data", "./data", "directory", commands(Command::serve, Command::backup),
+    {"data", "./data", "directory", commands(Command::serve, Command::backup, Command::restore),
      PUT { return put_data(s.rocksdb.path, v); },
      "Data directory of RocksDB. `serve` creates it if it does not exist. Only one server can use it."},
     {"archive", "none", "URL or directory", commands(Command::serve, Command::restore), put_archive,

@@ -245,7 +245,7 @@ TEST_F(CommandLineTest, MalformedValuesAreNamedFromEverySource) {
 TEST_F(CommandLineTest, FilesThatCannotBeUsedAreNamed) {
   EXPECT_THAT(refused({"--config", "/nowhere/at/all"}), HasSubstr("/nowhere/at/all"));
   EXPECT_THAT(refused({"--config", file_with("port = [1, 2]\n")}), HasSubstr("'port'"));
-  EXPECT_THAT(refused({"--config", file_with("port = 1\nport = 2\n")}), HasSubstr("'port'"));
+  EXPECT_THAT(refused({"--config", file_with("port = 1\nport = 2\n")}), HasSubstr("line 2 is not TOML"));
 }
 
 // A flag given twice would leave open which one counts.

@@ -1,4 +1,4 @@
-// The configuration file: TOML, and the looser lines that files of earlier releases may have.
+// The configuration file: TOML.
 #pragma once
 
 #include <functional>
@@ -14,7 +14,6 @@ namespace armazem::cli {
 struct ConfigValue {
   std::vector<std::string> items;  // one, unless it is a list. Anything but a string is as it was written
   std::string number;              // of an integer, its decimal digits: "2000" for 2_000
-  bool only_named = false;         // a line without a value, which turns a flag on
 };
 // Names are in lower case, with dashes for underscores. In a section they begin with its name and a dot.
 using ConfigValues = std::map<std::string, ConfigValue, std::less<>>;

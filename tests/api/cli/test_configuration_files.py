@@ -26,9 +26,8 @@ def in_force(tmp_path: Path, content: bytes) -> dict[str, str]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("way", WAYS_TO_SAVE)
-@pytest.mark.parametrize("grace", ['"20s"', "20s"], ids=["toml", "loose"])
-def test_however_it_is_saved(tmp_path: Path, way: str, grace: str) -> None:
-    text = f'# loja\ndata = "armazém#1"  # here\nhosts = [\n  "a.example", # one\n  "b.example",\n]\ngrace = {grace}\n'
+def test_however_it_is_saved(tmp_path: Path, way: str) -> None:
+    text = '# loja\ndata = "armazém#1"  # here\nhosts = [\n  "a.example", # one\n  "b.example",\n]\ngrace = "20s"\n'
     wanted = {"data": "armazém#1", "hosts": "a.example,b.example", "grace": "20s", "port": "8000"}
     assert wanted.items() <= in_force(tmp_path, WAYS_TO_SAVE[way](text)).items()
 
@@ -42,30 +41,18 @@ def test_however_it_is_saved(tmp_path: Path, way: str, grace: str) -> None:
         (b'data = """\nshop"""', "data", "shop"),
         (b"max-connections = 2_000", "max-connections", "2000"),
         (b"port = 0x1F90", "port", "8080"),
-        (b'data =\xc2\xa0"shop"', "data", "shop"),
         (b"hosts = []", "hosts", "none"),
         (b'Block_Cache = "1GiB"', "block-cache", "1GiB"),
-        (b"without-keys = True", "without-keys", "true"),
         (b"slow-log = 0", "slow-log", "0"),
         (b'grace = "1m30s"', "grace", "1m30s"),
         (b'store = "postgres://me:a#b@db/x"', "store", "(secret)"),
-        # Not TOML, or another value in TOML, but a release read them so.
-        (b"data = /srv/armazem # here", "data", "/srv/armazem"),
+        (b"without-keys = true", "without-keys", "true"),
+        # A name that TOML takes for a number or a date stays as it is written.
         (b"data = 2024_01", "data", "2024_01"),
         (b"data = 1.10", "data", "1.10"),
         (b"data = 2026-01-02", "data", "2026-01-02"),
-        (b'data = "a\\shop"', "data", "a\\shop"),
         (b'data = ["shop"]', "data", "shop"),
-        (b"listen = 127.0.0.2", "listen", "127.0.0.2"),
-        (b"listen = ::1", "listen", "::1"),
-        (b"rate-per-key = 10:20", "rate-per-key", "10:20"),
-        (b"grace=20s#why", "grace", "20s"),
-        (b"port = 09000", "port", "09000"),
-        (b"port = 9000,", "port", "9000"),
-        (b"; old\n[default]\nport = 9000", "port", "9000"),
         (b"[default]\nport = 9000", "port", "9000"),
-        (b"# armaz\xe9m\nport = 9000", "port", "9000"),
-        (b"without-keys", "without-keys", "true"),
     ],
 )
 def test_forms(tmp_path: Path, text: bytes, name: str, value: str) -> None:
@@ -76,18 +63,18 @@ def test_forms(tmp_path: Path, text: bytes, name: str, value: str) -> None:
 @pytest.mark.parametrize(
     "text, complaint",
     [
-        ("\ndata = shop#1", "line 2: data: '#' may begin a comment"),
-        ('data = "shop', "closing quote"),
-        ('data = shop"', "opening quote"),
+        ("\ndata = shop#1", "line 2 is not TOML"),
+        ('data = "shop', "line 1 is not TOML"),
+        ('data = "a\\shop"', "line 1 is not TOML"),
         ("data = “shop”", "straight quotes"),
-        ("data = my shop", "in quotes"),
-        ("data", "'data' needs one value"),
+        ("grace = 20s", 'grace = "20s"'),
+        ("without-keys", "line 1 is not TOML"),
         ('data = ["a", "b"]', "'data' needs one value"),
-        ("port: 9000", "line 1: expected a line like"),
+        ("port: 9000", "line 1 is not TOML"),
         ("prot = 1", "unknown setting 'prot'"),
         ("port = 1\nPORT = 2", "set twice"),
         ('keys = ""', "must not be empty"),
-        ("keys =", "must not be empty"),
+        ("keys =", "line 1 is not TOML"),
         ('port = "many"', "'many'"),
         pytest.param("a." * 400_000 + "a = 1", "nested too deeply", id="deep name"),
         pytest.param("a." * 4_000 + "a = 1", "too long", id="long name"),
@@ -98,6 +85,12 @@ def test_forms(tmp_path: Path, text: bytes, name: str, value: str) -> None:
 def test_what_is_wrong_is_named(tmp_path: Path, text: str, complaint: str) -> None:
     done = check(tmp_path, text.encode())
     assert done.code == 2 and complaint in done.err and not done.out, done
+
+
+@pytest.mark.parametrize("line", ["store = SECRET", 'store = "a\\SECRET"', "store = 12SECRET", "store = tSECRET"])
+def test_an_error_shows_no_value(tmp_path: Path, line: str) -> None:
+    done = check(tmp_path, line.encode())
+    assert done.code == 2 and "SEC" not in done.err, done
 
 
 @pytest.mark.parametrize("command", [["settings"], ["serve", "--port", "0", "--store", "memory"]])

@@ -95,3 +95,15 @@ def test_doctor_reports_the_open_ports(volume: Volume, line: str, status: str, w
         volume.wait_until_ready()
         found = doctor(env={"ARMAZEM_DATA": str(volume.path / "armazem")}).text(f"{status} server access")
     assert words in found and f"{line.split()[1]}:{volume.address[1]}" in found, found
+
+
+def test_there_is_no_http_unless_its_port_is_given(volume: Volume) -> None:
+    def listening_ports() -> int:
+        sockets = {link.readlink().name for link in Path(f"/proc/{volume.process.pid}/fd").iterdir()}
+        rows = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines()[1:]]
+        return len({row[1] for row in rows if row[3] == "0A" and f"socket:[{row[9]}]" in sockets})
+
+    with volume.ours():
+        assert listening_ports() == 1
+    with volume.ours(ARMAZEM_PORT="0"):
+        assert listening_ports() == 2

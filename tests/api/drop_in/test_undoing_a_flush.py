@@ -28,7 +28,12 @@ def test_a_flushall_is_undone(volume: Volume, tmp_path: Path, appendonly: str) -
         send(redis, "SET a kept; FLUSHALL; SAVE")
     [point] = re.findall(r'"restore_at":"(.*?)"', volume.log())
     lines = re.findall(r"docker compose run --rm redis (.*) &&", block_of("use/replace-redis.md", "compose stop"))
-    variables = {"AT": point, "ARMAZEM_ARCHIVE": str(old), "PATH": f"{Path(binary()).parent}:{os.environ['PATH']}"}
+    variables = {
+        "AT": point,
+        "URL": str(old),
+        "ARMAZEM_DATA": str(volume.path / "armazem"),
+        "PATH": f"{Path(binary()).parent}:{os.environ['PATH']}",
+    }
     subprocess.run(["sh", "-ec", "\n".join(lines)], cwd=volume.path, env=child_environment(variables), check=True)
     with volume.ours(*kind, ARMAZEM_ARCHIVE=str(new)) as redis:
         assert redis("GET", "a") == b"kept"
