@@ -39,12 +39,20 @@ std::string advice(const HttpAnswer& answer, const std::string& current_etag) {
   return {};
 }
 
-// The client sends only what today's servers understand, so this is how an older one refuses it.
-bool is_from_older_server(std::string_view problem_type, std::string_view detail) {
-  const auto says = [detail](std::string_view words) { return detail.find(words) != detail.npos; };
-  if (problem_type == "query-invalid") return says("a watch understands") && !says("?expiries");
-  return problem_type == "body-invalid" &&
-         (says("unknown member") || says("means nothing to") || says("is understood here"));
+constexpr std::string_view not_armazem = "the answer does not come from Armazém";
+
+// Any web server can answer 200, for example with a maintenance page.
+bool is_from_armazem(const HttpRequest& request, const HttpAnswer& success) {
+  if (success.header("Armazem-Version") || success.header("Armazem-Source")) return true;
+  // The other answers have neither header.
+  const std::string_view target = request.target;
+  const std::string_view body = success.body;
+  if (target.starts_with("/watch")) return success.header("Content-Type").value_or("").starts_with("text/event-stream");
+  if (target == "/batch") return body.starts_with("{\"results\":");
+  if (target == "/access") return body.contains("\"value_max_bytes\":");
+  if (target.starts_with("/store?")) return body.starts_with("{\"deleted\":") || body.starts_with("{\"count\":");
+  if (!target.contains("?upload=")) return false;
+  return target.contains("&last") ? body.contains("\"outcome\":") : success.status == 204;
 }
 
 constexpr std::size_t api_key_bytes_max = 4096;
@@ -121,9 +129,26 @@ int run_client(const ClientOptions& options, const TimeSource& time) {
   return found ? exit_code : report(failure_of(found.error(), options.url), options.json);
 }
 
+Task<Result<void>> ClientSession::exchange(HttpClient& connection, HttpRequest request, Deadline deadline,
+                                           HttpAnswer& answer) {
+  const auto check = [&request, &answer]() -> Result<void> {
+    if (!is_from_armazem(request, answer)) return fail(ErrorCode::data_damaged, std::string(not_armazem));
+    if (answer.status == 202) return fail(only_queued());
+    return {};
+  };
+  const BodySink* const sink = request.sink;
+  const BodySink checked_sink = [&check, sink](std::string_view piece) {
+    const Result<void> checked = check();
+    return checked ? (*sink)(piece) : checked;
+  };
+  if (sink != nullptr) request.sink = &checked_sink;
+  const Result<void> done = co_await connection.exchange(request, deadline, answer);
+  co_return done && answer.status < 300 ? check() : done;
+}
+
 Task<Result<void>> ClientSession::exchange(HttpRequest request, HttpAnswer& answer) {
   const bool reads = request.method == "GET";
-  Result<void> done = co_await client.exchange(request, Deadline::after(time.now(), options.timeout), answer);
+  Result<void> done = co_await exchange(client, request, Deadline::after(time.now(), options.timeout), answer);
   // Only of a write it matters that its outcome is unknown.
   if (!done && reads && done.error().code == ErrorCode::outcome_unknown)
     done.error().code = ErrorCode::deadline_exceeded;
@@ -131,7 +156,7 @@ Task<Result<void>> ClientSession::exchange(HttpRequest request, HttpAnswer& answ
 }
 
 Failure ClientSession::failure(const Result<void>& done, const HttpAnswer& answer, const char* cut) const {
-  if (answer.status >= 300) return failure_of(answer);
+  if (answer.status >= 300 || (!done && done.error().message == not_armazem)) return failure_of(answer);
   return failure_of(done ? Error(ErrorCode::unavailable, cut) : done.error(), options.url);
 }
 
@@ -140,6 +165,8 @@ Task<void> ClientSession::pause(int failures) {
   constexpr std::chrono::milliseconds longest{5'000};
   co_await sleep_until(time.now() + backoff(shortest, longest, failures, random));
 }
+
+Error only_queued() { return {ErrorCode::outcome_unknown, "the write is queued, but not applied yet"}; }
 
 std::string problem_type_of(const HttpAnswer& answer) {
   if (answer.status < 300) return {};
@@ -163,12 +190,11 @@ Failure failure_of(const HttpAnswer& answer) {
   Failure failure{exit_code_of(answer.status, type), {}};
   if (type.empty()) {
     detail = answer.status == 304 ? "the key still has this version"
-                                  : "the answer does not come from Armazém: " +
+                                  : std::string(not_armazem) + "; check --url: " +
                                         printable(std::string_view(answer.body).substr(0, shown_bytes_max));
   } else {
     failure.problem = answer.body.substr(0, answer.body.find_last_not_of('\n') + 1);
     about += " " + type;
-    if (is_from_older_server(type, detail)) detail = "the server is too old for this; upgrade it. It says: " + detail;
     if (const std::string id = text_of(members, "request_id"); !id.empty()) about += ", request " + id;
   }
   failure.message = printable(detail + advice(answer, text_of(members, "current_etag")) + " (" + about + ")");

@@ -90,7 +90,6 @@ struct ClientOptions : ServerAccess {
   std::string prefix;
   std::string from_event;  // watch continues after it
   std::optional<std::uint64_t> count;  // list and watch end after so many
-  bool expiries = false;
   bool details = false;
   bool values = false;
   bool null_ends_keys = false;
@@ -107,6 +106,7 @@ struct ClientOptions : ServerAccess {
   bool allow_incomplete = false;
   bool as_new = false;
   bool dry_run = false;
+  bool precedes_import = false;  // This dry run is the check before an import.
   bool quiet = false;
 };
 
@@ -127,6 +127,8 @@ struct Failure {
 [[nodiscard]] Failure failure_of(const Error& error, std::string_view url);  // no answer
 // For the last line of a list that the server could not continue. Another attempt may succeed.
 [[nodiscard]] Failure failure_in_list(std::string_view problem_line);
+// For a 202, which no command asks for: the write may still be applied.
+[[nodiscard]] Error only_queued();
 // Returns a name like "not-found", or nothing if the answer is no problem of ours.
 [[nodiscard]] std::string problem_type_of(const HttpAnswer& answer);
 
@@ -144,6 +146,8 @@ struct ClientSession {
   HttpClient client{loop, sweeper, endpoint};
   std::minstd_rand random{std::random_device{}()};
 
+  // Every request of a command passes here. A success that is not Armazém's is an error, and so is a 202.
+  Task<Result<void>> exchange(HttpClient& connection, HttpRequest request, Deadline deadline, HttpAnswer& answer);
   // On the session's own connection; waits for options.timeout at most.
   Task<Result<void>> exchange(HttpRequest request, HttpAnswer& answer);
   // Why an exchange failed. `cut`: what to say if the answer is a success, but ended early.

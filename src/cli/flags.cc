@@ -47,7 +47,7 @@ Examples:
 constexpr std::string_view touch_examples = R"(
 Examples:
   armazem touch session/42 --ttl 30m
-  armazem touch report                                      from now on it never expires
+  armazem touch report --ttl none                           from now on it never expires
 )";
 
 constexpr std::string_view add_examples = R"(
@@ -100,6 +100,7 @@ Examples:
   etcdctl get '' --prefix --write-out json | armazem import
   armazem import --from redis://old:6379                           the keys of all databases
   armazem import --from rediss://reader@old/2 --from-password-file password.txt
+The whole source is checked first. If anything would be lost, nothing is stored.
 Of an export, versions and expiry are kept. Keys that were changed or deleted after the export stay as they are,
 unless you use --as-new. With API keys, this needs the permissions 'admin' and 'write'.
 Other formats and Redis overwrite what is stored, and need only 'write'.
@@ -140,11 +141,6 @@ auto one_of(std::string_view names) {
     if (std::ranges::count(split(names, '|'), name) > 0) return name;
     return fail(ErrorCode::invalid_argument, "'" + text + "' is not one of " + std::string(names));
   };
-}
-
-Result<std::string> parse_star(const std::string& text) {
-  if (text == "*") return text;
-  return fail(ErrorCode::invalid_argument, "'" + text + "' is not '*'");
 }
 
 Result<std::int64_t> parse_amount(std::string_view text) {
@@ -268,12 +264,7 @@ std::vector<CommandSpec> client_commands(ClientOptions& options) {
        {"--keep-ttl", "", "If the key exists, keep its expiry; --ttl is then only for a new key",
         into(options.keep_ttl)},
        if_match,
-       {"--create-only", "", "Only if the key does not exist", into(options.create_only), {"--if-match"}},
-       {"--if-none-match",
-        "'*'",
-        "'*' is the same as --create-only",
-        into(options.if_none_match, parse_star),
-        {"--if-match", "--create-only"}}});
+       {"--create-only", "", "Only if the key does not exist", into(options.create_only), {"--if-match"}}});
   FlagSpec deleted = key;
   deleted.required = false;
   add(delete_key, "delete", "Remove a key, or all keys with a prefix.", delete_examples,
@@ -286,8 +277,11 @@ std::vector<CommandSpec> client_commands(ClientOptions& options) {
         {"KEY", "--if-match"}},
        {"--yes", "", "With --prefix: do not ask", into(options.yes)},
        quiet});
+  const auto ttl_or_none = [&options](const std::string& text) {
+    return io::lower_case(text) == "none" ? Result<void>() : into(options.ttl, parse_ttl)(text);
+  };
   add(touch_key, "touch", "Change when a key expires, and print its new version.", touch_examples,
-      {key, {"--ttl", "time", "Delete the key after this time [never]", into(options.ttl, parse_ttl)}, if_match});
+      {key, {"--ttl", "time", "Delete the key after this time; 'none': never", ttl_or_none, {}, true}, if_match});
   add(add_to_key, "add", "Add to a whole number, and print the sum. Concurrent additions are never lost.", add_examples,
       {key,
        {"AMOUNT", "", "What to add [1]", into(options.amount, parse_amount)},
@@ -314,7 +308,6 @@ std::vector<CommandSpec> client_commands(ClientOptions& options) {
       {or_empty({"PREFIX", "", "Only keys that begin with this [all keys]", into(options.prefix)}),
        {"--key", "key", "Only this key", into(options.key), {"PREFIX"}},
        or_empty({"--from", "id", "Continue after the event with this id", into(options.from_event, parse_header)}),
-       {"--expiries", "", "Also print an event 'expire' when a key expires", into(options.expiries)},
        {"--count", "number", "Stop after this many events", into(options.count, number_from(1))}});
   add(export_entries, "export", "Write all keys with versions and expiry, one JSON object a line.", export_examples,
       {or_empty({"--prefix", "prefix", "Only keys that begin with this [all keys]", into(options.prefix)}),
@@ -343,7 +336,7 @@ std::vector<CommandSpec> client_commands(ClientOptions& options) {
         into(options.redis_password_file)},
        {"--from-ca-file", "file", "With rediss: PEM file of the authorities to trust [the system's]",
         into(options.redis_ca_file)},
-       {"--format", std::string(import_format_names), "The format of the file [recognised by its content]",
+       {"--format", std::string(import_format_names), "The format of the file; one JSON object needs it [recognised]",
         into(options.format, one_of(import_format_names))},
        {"--prefix", "prefix", "Put the keys into this folder, like shop/ or user:", into(options.prefix, parse_folder)},
        {"--encoding", "name", "Of a file without a byte order mark, like windows-1251 [UTF-8]",
@@ -351,7 +344,8 @@ std::vector<CommandSpec> client_commands(ClientOptions& options) {
        {"--skip", "number", "Skip this many lines at the beginning [0]", into(options.skip, number_from(0))},
        {"--as-new", "", "Store every entry under a new version. This restores deleted keys and overwrites newer values",
         into(options.as_new)},
-       {"--allow-incomplete", "", "Import what is there of a file that was cut off, of one node of a Redis Cluster, or of a key that keeps changing",
+       {"--allow-incomplete", "",
+        "Import the rest, although something is lost: wrong entries, columns, expiries, or the end of a file",
         into(options.allow_incomplete)},
        {"--dry-run", "", "Store nothing, and report every line that would be refused", into(options.dry_run)},
        quiet});

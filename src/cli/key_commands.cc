@@ -131,19 +131,16 @@ std::string put_headers(const ClientSession& session) {
   add_header(headers, "Content-Type", type_to_put(options));
   if (options.ttl) add_header(headers, "Armazem-TTL", std::to_string(options.ttl->count() / 1000));
   if (options.create_only) add_header(headers, "If-None-Match", "*");
-  if (!options.if_none_match.empty()) add_header(headers, "If-None-Match", as_etag(options.if_none_match));
   if (!options.if_match.empty()) add_header(headers, "If-Match", as_etag(options.if_match));
   return headers;
 }
 
 int print_write(const ClientOptions& options, const HttpAnswer& answer) {
-  if (answer.status == 202) std::fputs("armazem: the write is in the queue and not applied yet\n", stderr);
   const std::string_view version = answer.header("Armazem-Version").value_or("");
   if (!options.json) return options.command == put_key ? print_out(std::string(version) + "\n") : client_exit::done;
   std::string line = "{\"key\":" + json_string(options.key);
   append_json_member(line, "version", version);
   line.append(",\"status\":").append(std::to_string(answer.status));
-  if (answer.status == 202) append_json_member(line, "operation", answer.header("Location").value_or(""));
   return print_json(line + "}\n");
 }
 
@@ -159,6 +156,7 @@ int print_result(const ClientOptions& options, const HttpAnswer& answer) {
     alone.body = *problem;
     return report(failure_of(alone), options.json);
   }
+  if (text_of(members, "status") == "202") return report(failure_of(only_queued(), options.url), options.json);
   const std::string_view shown = options.command == add_to_key ? "value" : "version";
   return print_json((options.json ? std::string(result) : text_of(members, shown)) + "\n");
 }
@@ -192,7 +190,7 @@ std::string begin_operation(std::string_view name, const ClientOptions& options)
 Task<int> put_and_keep_ttl(ClientSession& session, std::string_view value) {
   const ClientOptions& options = session.options;
   std::string operation = begin_operation("put", options);
-  if (options.create_only || !options.if_none_match.empty()) append_json_member(operation, "if_none_match", "*");
+  if (options.create_only) append_json_member(operation, "if_none_match", "*");
   if (const std::string type = type_to_put(options); !type.empty()) append_json_member(operation, "content_type", type);
   operation.append(",\"keep_ttl\":true,");
   http::append_value_member(operation, value, ValueForm::bytes);

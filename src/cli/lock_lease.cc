@@ -116,7 +116,7 @@ Task<std::optional<Failure>> LockLease::wait_for_change(MonotonicTime until) {
         return changed ? fail(ErrorCode::internal, "enough") : Result<void>();  // ends the exchange
       },
       EventStreamParser::event_bytes_max);
-  const std::string target = "/watch?keys_only&expiries&key=" + percent_encode_path(session_.options.key);
+  const std::string target = "/watch?keys_only&key=" + percent_encode_path(session_.options.key);
   std::string headers = session_.headers + "Accept: text/event-stream\r\n";
   if (!is_first) headers += "Last-Event-ID: " + events_.last_id() + "\r\n";
   const HttpRequest request{.target = target, .headers = headers, .sink = &sink, .silence_max = lock_wait_round};
@@ -195,7 +195,7 @@ Task<std::optional<Failure>> LockLease::transact(std::string operations, Monoton
   while (true) {
     // A connection that has gone silent must leave time for another.
     const MonotonicTime until = std::min<MonotonicTime>(give_up, session_.time.now() + std::max(attempt_min, ttl_ / 6));
-    const Result<void> done = co_await session_.client.exchange(request, Deadline::at(until), answer_);
+    const Result<void> done = co_await session_.exchange(session_.client, request, Deadline::at(until), answer_);
     has_reached_server_ = has_reached_server_ || done || done.error().code == ErrorCode::outcome_unknown;
     if (done && answer_.status < 300) co_return std::nullopt;
     Failure failure = session_.failure(done, answer_);

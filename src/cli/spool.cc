@@ -18,7 +18,7 @@ std::string spool_directory() {
 
 std::unexpected<Error> spool_failure() {
   const std::string why = std::strerror(errno);
-  return fail(ErrorCode::invalid_argument, "cannot keep a large collection in a temporary file in " +
+  return fail(ErrorCode::invalid_argument, "cannot write a temporary file in " +
                                                spool_directory() + ": " + why + ". Set TMPDIR to another directory");
 }
 
@@ -51,21 +51,31 @@ Result<void> Spool::open_file() {
   return spool_failure();
 }
 
-Result<void> Spool::for_each(const UseText& use) {
+Result<void> Spool::rewind() {
+  records_read_ = 0;
   // Seeking writes the buffer out, so a full disk shows before any record is used.
   if (file_ && std::fseek(file_.get(), 0, SEEK_SET) != 0) return spool_failure();
-  for (const std::string& record : in_memory_) {
-    if (Result<void> used = use(record); !used) return used;
-  }
-  std::string record;
-  for (std::size_t i = 0; i < records_in_file_; ++i) {
-    std::size_t size = 0;
-    if (std::fread(&size, sizeof size, 1, file_.get()) != 1) return spool_failure();
-    record.resize(size);
-    if (std::fread(record.data(), 1, size, file_.get()) != size) return spool_failure();
-    if (Result<void> used = use(record); !used) return used;
-  }
   return {};
+}
+
+Result<std::optional<std::string_view>> Spool::next() {
+  if (records_read_ == in_memory_.size() + records_in_file_) return std::nullopt;
+  if (++records_read_ <= in_memory_.size()) return in_memory_[records_read_ - 1];
+  std::size_t size = 0;
+  if (std::fread(&size, sizeof size, 1, file_.get()) != 1) return spool_failure();
+  record_.resize(size);
+  if (std::fread(record_.data(), 1, size, file_.get()) != size) return spool_failure();
+  return record_;
+}
+
+Result<void> Spool::for_each(const UseText& use) {
+  if (Result<void> rewound = rewind(); !rewound) return rewound;
+  while (true) {
+    const Result<std::optional<std::string_view>> record = next();
+    if (!record) return fail(record.error());
+    if (!*record) return {};
+    if (Result<void> used = use(**record); !used) return used;
+  }
 }
 
 }  // namespace armazem::cli

@@ -3,6 +3,7 @@
 
 #include <cstdio>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -16,7 +17,11 @@ class Spool {
  public:
   // invalid_argument: the temporary file cannot be written.
   Result<void> add(std::string_view record);
-  // Stops at the first error. No record may be added afterwards.
+  // Begins to read at the first record. No record may be added afterwards.
+  Result<void> rewind();
+  // nullopt after the last record. The result is valid until the next call.
+  Result<std::optional<std::string_view>> next();
+  // Rewinds, and stops at the first error.
   Result<void> for_each(const UseText& use);
 
  private:
@@ -29,6 +34,8 @@ class Spool {
   std::size_t bytes_ = 0;
   std::unique_ptr<std::FILE, CloseFile> file_;  // It has no name, so a crash leaves nothing behind.
   std::size_t records_in_file_ = 0;
+  std::size_t records_read_ = 0;
+  std::string record_;  // The last one that was read from the file.
 };
 
 }  // namespace armazem::cli

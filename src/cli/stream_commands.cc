@@ -108,9 +108,8 @@ Task<int> watch_keys(ClientSession& session) {
     if (++printed == options.count || code != client_exit::done) exit_code = code;
     return exit_code ? fail(ErrorCode::internal, "enough") : Result<void>();  // ends the exchange
   };
-  std::string target = options.key.empty() ? "/watch?prefix=" + percent_encode_path(options.prefix)
-                                           : "/watch?key=" + percent_encode_path(options.key);
-  if (options.expiries) target += "&expiries";
+  const std::string target = options.key.empty() ? "/watch?prefix=" + percent_encode_path(options.prefix)
+                                                 : "/watch?key=" + percent_encode_path(options.key);
   bool opened = false;
   for (int failures = 0;; ++failures) {
     const std::string before = parser.last_id();

@@ -147,17 +147,14 @@ class Export {
  private:
   Task<std::optional<Failure>> copy_all() {
     const std::string headers = session_.headers + "Accept: application/x-ndjson\r\nPrefer: progress\r\n";
-    std::string values = "parts";
     while (true) {
-      std::string target = "/store?values=" + values + "&prefix=" + percent_encode_path(options_.prefix);
+      std::string target = "/store?values=parts&prefix=" + percent_encode_path(options_.prefix);
       if (last_) target += "&after=" + encode_list_cursor(options_.prefix, *last_);
       const BodySink sink = by_line([this](std::string_view line) { return take(line); });
       const HttpRequest request{.target = target, .headers = headers, .sink = &sink, .silence_max = options_.timeout};
       HttpAnswer answer;
       const Result<void> done = co_await session_.exchange(request, answer);
       if (ended_) co_return std::nullopt;
-      // A server of 0.2.0 knows no parts, and has no collection that needs them.
-      if (problem_type_of(answer) == "query-invalid" && std::exchange(values, "base64") == "parts") continue;
       progress_.clear();
       Failure failure = std::exchange(failure_, {}).value_or(session_.failure(done, answer, "the list was cut off"));
       if (parts_ && is_about_a_change(failure) && ++changes_ == changing_attempts_max) {

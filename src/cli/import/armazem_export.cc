@@ -37,7 +37,7 @@ class ExportSource final : public JsonSource {
     if (entry.version.empty()) record.refuse("an entry of an export needs a \"version\"; --format jsonl needs none");
     else has_entries_ = true;
     record.take_value_and_expiry();
-    record.drop({"size"});
+    record.drop({"size", "source"});
     for (const JsonMember& member : record.rest()) {
       entry.more_members.append(",\"").append(member.name).append("\":").append(member.value);
     }
@@ -53,7 +53,7 @@ class ExportSource final : public JsonSource {
   void at_end(bool ended_early) override {
     if (lacks_parts_) return set_cut_off("is not a complete export: a line with a part of a collection is missing");
     if (may_be_cut_off() || (complete_ && !ended_early)) return;
-    if (entries_ == 0 && !has_end_lines_) return set_cut_off("is empty, so it is not a complete export");
+    if (entries_ == 0 && !has_end_lines_) return set_cut_off("is empty, so the program that wrote it may have failed");
     set_cut_off(
         "is not a complete export: its last line must be {\"end\":true,\"entries\":N} with the number of entries. It "
         "was cut off, or lines were added or removed");

@@ -34,9 +34,6 @@ UploadStep step_of_success(const HttpAnswer& answer) {
 UploadStep step_of_refusal(const HttpAnswer& answer, Failure why) {
   const std::string type = problem_type_of(answer);
   if (type == "ttl-invalid") return {UploadStep::Kind::expired};
-  if (type == "query-invalid") {
-    return refused_upload("the collection is larger than --value-max, and the server is too old for that; upgrade it");
-  }
   // Without a valid API key, or without Armazém at this address, no other key will pass either.
   const bool is_about_this_key = !type.empty() && answer.status != 401;
   return {is_about_this_key ? UploadStep::Kind::refused : UploadStep::Kind::failed, std::move(why)};

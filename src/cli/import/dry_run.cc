@@ -37,7 +37,8 @@ Task<std::optional<Failure>> DryRun::ask_server() {
     const Result<void> done = co_await session_.exchange(request, answer);
     if (done && answer.status == 200) break;
     Failure failure = session_.failure(done, answer);
-    const bool may_retry = failure.exit_code == client_exit::unavailable && !session_.options.dry_run;
+    const bool needs_server = !session_.options.dry_run || session_.options.precedes_import;
+    const bool may_retry = failure.exit_code == client_exit::unavailable && needs_server;
     if (!may_retry || attempt == asking_attempts_max) co_return failure;
     co_await session_.pause(attempt);
   }

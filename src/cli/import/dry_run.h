@@ -20,8 +20,8 @@ class DryRun {
  public:
   explicit DryRun(ClientSession& session) noexcept : session_(session) {}
 
- // Learns the server's limit, its time and the permissions of the API key. Returns why it could not; then these are
-  // not checked. It asks an unavailable server again, unless this is a dry run.
+  // Learns the server's limit, its time and the permissions of the API key. Returns why it could not; then these are
+  // not checked. It asks an unavailable server again, unless the user has asked for a dry run.
   Task<std::optional<Failure>> ask_server();
   // Parses the operation as the server does. Returns why that would refuse it; empty: it would not.
   Task<std::string> check(std::string_view operation);

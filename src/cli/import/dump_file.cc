@@ -30,7 +30,7 @@ class DumpSource final : public EntrySource {
       return fail(ErrorCode::invalid_argument, "more follows the dump in it, " + std::string(append_only_advice));
     }
     if (!in_.ok()) return fail(in_.status().error());
-    if (!losses_.empty()) set_cut_off("holds what Armazém cannot keep: " + losses_.text());
+    if (!unkept_.empty()) set_cut_off("holds what Armazém cannot keep: " + unkept_.text());
     return std::nullopt;
   }
 
@@ -50,8 +50,8 @@ class DumpSource final : public EntrySource {
   }
 
   redis_files::FileInput in_;
-  redis_files::Losses losses_;
-  redis_files::DumpReader reader_{in_, losses_, limits::value_bytes_max};
+  redis_files::Losses unkept_;
+  redis_files::DumpReader reader_{in_, unkept_, limits::value_bytes_max};
   std::string prefix_;
   std::uint64_t keys_ = 0;
 };

@@ -9,7 +9,8 @@
 
 namespace armazem::cli {
 
-inline constexpr std::string_view not_utf8 = "it is not UTF-8; name the encoding of the file with --encoding";
+inline constexpr std::string_view not_utf8 =
+    "it is not UTF-8; name the encoding of the file with --encoding, like windows-1252";
 
 // What is wrong becomes the error of the entry, unless it has one.
 void set_error(ImportEntry& entry, std::string why);

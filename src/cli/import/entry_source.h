@@ -37,7 +37,7 @@ struct ImportEntry {
 };
 using NextEntry = Result<std::optional<ImportEntry>>;
 
-// What a source has left out or assumed. The user is told at the end, once for each kind.
+// What the user is told about a source, once for each kind.
 class ImportNotes {
  public:
   struct Seen {
@@ -48,7 +48,7 @@ class ImportNotes {
 
   void add(std::uint64_t line, std::string_view text) {
     constexpr std::size_t kinds_max = 32;
-    if (kinds_.size() >= kinds_max && !kinds_.contains(text)) text = "there are more warnings";
+    if (kinds_.size() >= kinds_max && !kinds_.contains(text)) text = "there is more of this kind";
     auto found = kinds_.find(text);
     if (found == kinds_.end()) found = kinds_.emplace(text, Seen{line, 0}).first;
     ++found->second.count;
@@ -74,12 +74,16 @@ class EntrySource {
   [[nodiscard]] const std::string& cut_off() const noexcept { return cut_off_; }
   // After the end: it is an export of a version that did not mark its end.
   [[nodiscard]] virtual bool may_be_cut_off() const { return false; }
+  // What the source holds, but its entries lack. It stops an import, unless the user allows that.
+  [[nodiscard]] const ImportNotes& losses() const noexcept { return losses_; }
+  // What may surprise the user, although nothing is lost.
   [[nodiscard]] const ImportNotes& notes() const noexcept { return notes_; }
   // Keys that could not become entries, by their type or another reason.
   [[nodiscard]] const Counts& left_out() const noexcept { return left_out_; }
 
  protected:
   void set_cut_off(std::string why) { cut_off_ = std::move(why); }
+  void lose(std::uint64_t line, std::string_view text) { losses_.add(line, text); }
   void note(std::uint64_t line, std::string_view text) { notes_.add(line, text); }
   void leave_out(const std::string& why, std::uint64_t keys = 1) {
     constexpr std::size_t reasons_max = 32;
@@ -88,6 +92,7 @@ class EntrySource {
 
  private:
   std::string cut_off_;
+  ImportNotes losses_;
   ImportNotes notes_;
   Counts left_out_;
 };

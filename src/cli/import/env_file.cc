@@ -70,7 +70,9 @@ class EnvSource final : public EntrySource {
       entry.value = before_comment(text);
       if (entry.value.starts_with("“")) set_error(entry, "write straight quotes (\") around the value");
     }
-    if (quote != '\'' && entry.value.contains("${")) note(entry.line, "${…} is not expanded");
+    if (quote != '\'' && entry.value.contains("${")) {
+      lose(entry.line, "${…} is not expanded; if it is meant as text, put the value in single quotes");
+    }
     return std::optional(std::move(entry));
   }
 
@@ -97,14 +99,6 @@ class EnvSource final : public EntrySource {
 };
 
 }  // namespace
-
-bool looks_like_env_file(std::string_view head) {
-  const std::vector<std::string_view> lines = first_lines(head);
-  const auto first = std::ranges::find_if_not(lines, is_blank_or_comment);
-  if (first == lines.end()) return true;
-  const bool names_separator = io::lower_case(*first).starts_with("sep=") && first->size() == 5;  // as Excel has it
-  return !names_separator && !variable_in(*first).empty();
-}
 
 OpenedSource open_env_file(TextInput& input) { return std::make_unique<EnvSource>(input); }
 

@@ -33,15 +33,15 @@ class EtcdSource final : public JsonSource {
     if (first_line_ == 0) first_line_ = entry.line;
     has_values_ = has_values_ || !entry.value.empty();
     const std::string_view lease = record.take("lease").value_or("0");
-    if (lease != "0" && lease != "\"0\"") note(entry.line, "etcd's leases are not imported: the key does not expire");
+    if (lease != "0" && lease != "\"0\"") lose(entry.line, "etcd's leases are not imported: the key does not expire");
     record.drop({"create_revision", "mod_revision", "version"});
-    note_rest(record, entry.line);
+    lose_rest(record, entry.line);
     return true;
   }
 
   void at_end(bool ended_early) override {
     JsonSource::at_end(ended_early);
-    if (first_line_ != 0 && !has_values_) note(first_line_, "all values are empty; was etcdctl run with --keys-only?");
+    if (first_line_ != 0 && !has_values_) lose(first_line_, "all values are empty; was etcdctl run with --keys-only?");
   }
 
   std::uint64_t first_line_ = 0;

@@ -85,19 +85,17 @@ std::string_view format_by_name(std::string_view path) {
   std::string name = io::lower_case(path.substr(path.rfind('/') + 1));
   if (name.ends_with(".gz")) name.resize(name.size() - 3);
   if (name.ends_with(".csv") || name.ends_with(".tsv")) return "csv";
-  return name.ends_with(".env") ? "env" : "";
+  return name.ends_with(".env") || name.starts_with(".env.") ? "env" : "";
 }
 
 // An export that failed at once leaves an empty file, too.
 std::string_view format_of_empty_file(std::string_view path) {
-  if (path.substr(path.rfind('/') + 1).starts_with(".env.")) return "env";
   const std::string_view named = format_by_name(path);
   return named.empty() ? "armazem" : named;
 }
 
 std::string_view text_format(std::string_view head, std::string_view path) {
   if (const std::string_view named = format_by_name(path); !named.empty()) return named;
-  if (looks_like_env_file(head)) return "env";
   return looks_like_table(head) ? "csv" : "";
 }
 
@@ -120,9 +118,10 @@ Result<const ImportFormat*> recognise_format(std::string_view head, std::string_
   const JsonBeginning first = json_beginning(text);
   if (like_json && !first.is_wrong) {
     const std::string_view name = json_format(first, text);
-    const Result<void> plain = name == "json" ? refuse_object_of_types(first) : Result<void>();
-    if (!plain) return fail(plain.error());
-    return find_import_format(name);
+    if (name != "json" || first.in_array) return find_import_format(name);
+    if (const Result<void> plain = refuse_object_of_types(first); !plain) return fail(plain.error());
+    return fail(ErrorCode::invalid_argument,
+                "it is one JSON object, and no list of keys and values. To store each member as a key, use --format json");
   }
   // The first line of an export may be damaged.
   for (const std::string_view line : first_lines(text)) {
@@ -138,9 +137,15 @@ Result<const ImportFormat*> recognise_format(std::string_view head, std::string_
   const bool json_for_certain = like_json && (text.starts_with('[') || text.contains("\":"));
   if (const ImportFormat* const found = find_import_format(json_for_certain ? "" : text_format(head, path)))
     return found;
-  if (like_json) return find_import_format(json_format(first, text));
+  if (like_json && (first.in_array || json_format(first, text) != "json")) {
+    return find_import_format(json_format(first, text));
+  }
+  if (like_json) {
+    return fail(ErrorCode::invalid_argument, "it is not valid JSON. With --format json or jsonl, the error names the line");
+  }
   return fail(ErrorCode::invalid_argument,
-              "its format is not known. A table needs a header with the columns 'key' and 'value'. --format takes " +
+              "its format is not known. A table needs a header with the columns 'key' and 'value', and lines "
+              "like NAME=value need --format env. --format takes " +
                   std::string(import_format_names));
 }
 

@@ -26,7 +26,8 @@ inline constexpr std::string_view append_only_advice =
     "in the folder of Redis, and send it SAVE to get a whole dump";
 // nullptr: there is none of this name.
 [[nodiscard]] const ImportFormat* find_import_format(std::string_view name) noexcept;
-// By the content. The ending of `path` only decides between a table and variables.
+// By what the file states: the members of its JSON, the header of a table, or the ending of `path`. Almost any
+// answer of an API is one JSON object, and many files have lines like NAME=value, so these forms prove nothing.
 [[nodiscard]] Result<const ImportFormat*> recognise_format(std::string_view head, std::string_view path);
 
 // ---- Each is in a file of its own.
@@ -41,6 +42,5 @@ OpenedSource open_table(TextInput& input);
 OpenedSource open_env_file(TextInput& input);
 
 [[nodiscard]] bool looks_like_table(std::string_view head);
-[[nodiscard]] bool looks_like_env_file(std::string_view head);
 
 }  // namespace armazem::cli

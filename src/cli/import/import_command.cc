@@ -1,4 +1,7 @@
 // armazem import: sends the entries of a source in batches, and large collections in parts.
+//
+// An import overwrites, so a warning would come too late. It therefore begins with a dry run of the whole source, and
+// stores nothing if that finds a loss. --allow-incomplete leaves this check out.
 #include <algorithm>
 #include <boost/json/monotonic_resource.hpp>
 #include <boost/json/parse.hpp>
@@ -52,7 +55,9 @@ struct ImportPlan {
   RedisSource* redis = nullptr;  // the source, if it is a server: it has no lines, and adds the prefix itself
 };
 
-std::string source_name(const ClientOptions& options) { return options.path == "-" ? "standard input" : options.path; }
+std::string source_name(const ClientOptions& options) {
+  return options.path == "-" ? "standard input" : io::without_password(options.path, options.path);
+}
 
 Failure unreadable(const ClientOptions& options, const Error& error) {
   return {client_exit::local_data, printable("cannot read " + source_name(options) + ": " + error.message)};
@@ -74,7 +79,7 @@ Failure incomplete(const ClientOptions& options, const EntrySource& source) {
 
 void warn_of_missing_end_line(const ClientOptions& options) {
   print_line("armazem: warning: " + source_name(options) +
-             " is an export of an older version, which wrote no end line. If it was cut off, keys are missing. "
+             " has no end line, like an export of an older version. If it was cut off, keys are missing. "
              "Compare the number of keys with the source");
 }
 
@@ -95,10 +100,14 @@ std::string detail_of(const json::value& result) {
   return detail != nullptr && detail->is_string() ? printable(detail->get_string()) : "refused";
 }
 
+TransferProgress progress_of(const ClientOptions& options) {
+  return TransferProgress(options.quiet, false, options.precedes_import ? "checking: " : "");
+}
+
 class Import {
  public:
   Import(ClientSession& session, ImportPlan plan)
-      : session_(session), plan_(std::move(plan)), progress_(session.options.quiet) {}
+      : session_(session), plan_(std::move(plan)), progress_(progress_of(session.options)) {}
 
   Task<int> run() {
     while (!failure_) {
@@ -109,7 +118,8 @@ class Import {
     }
     if (!failure_) abandon_upload();
     progress_.clear();
-    co_return failure_ ? report_failure(*failure_) : report_end();
+    if (failure_) co_return report_failure(*failure_);
+    co_return options_.precedes_import ? report_check() : report_end();
   }
 
  private:
@@ -134,33 +144,63 @@ class Import {
     return code;
   }
 
+  [[nodiscard]] bool has_left_out_keys() const { return errors_ > 0 || !plan_.source.left_out().empty(); }
+
+  [[nodiscard]] bool must_stop_for_losses() const {
+    return !options_.allow_incomplete && !plan_.source.losses().kinds().empty();
+  }
+
+  [[nodiscard]] int exit_code_of_losses() const {
+    return has_left_out_keys() || plan_.redis != nullptr ? client_exit::refused : client_exit::local_data;
+  }
+
+  // Prints nothing if the import can begin.
+  [[nodiscard]] int report_check() const {
+    const bool is_cut_off = !plan_.source.cut_off().empty();
+    if (!options_.allow_incomplete && is_cut_off) return report(incomplete(options_, plan_.source), options_.json);
+    if (options_.allow_incomplete || (!has_left_out_keys() && !must_stop_for_losses())) return client_exit::done;
+    print_notes(plan_.source.losses(), "armazem: ");
+    if (plan_.redis != nullptr) print_notes(plan_.source.notes(), "armazem: ");
+    print_left_out();
+    return report({exit_code_of_losses(), "nothing was imported, because a part of " + printable(source_name(options_)) +
+                                              " would be lost. Use --allow-incomplete to import the rest"},
+                  options_.json);
+  }
+
   [[nodiscard]] int report_end() const {
     const bool cut_off = !options_.allow_incomplete && !plan_.source.cut_off().empty();
     if (cut_off && options_.dry_run) return report(incomplete(options_, plan_.source), options_.json);
     progress_.end(options_.dry_run ? "would import" : "imported", done_, bytes_);
     if (!options_.quiet) print_exceptions();
-    print_notes();
+    print_notes(plan_.source.losses(), options_.allow_incomplete ? "armazem: warning: " : "armazem: ");
+    print_notes(plan_.source.notes(), "armazem: warning: ");
     if (options_.json) print_counts();
     if (cut_off) return report(incomplete(options_, plan_.source), options_.json);
     if (!options_.allow_incomplete && plan_.source.may_be_cut_off()) warn_of_missing_end_line(options_);
-    if (!has_lines_ && !plan_.source.cut_off().empty()) {
+    if (!plan_.source.cut_off().empty()) {
       print_line("armazem: warning: " + source_name(options_) + " " + printable(plan_.source.cut_off()));
     }
     print_left_out();
-    if (errors_ == 0) return plan_.source.left_out().empty() ? client_exit::done : client_exit::refused;
-    const bool all_shown = shows_all_errors() || errors_ <= errors_shown_max;
-    print_line("armazem: " + std::to_string(errors_) + (has_lines_ ? " lines" : " keys") + " could not be imported" +
-               (all_shown ? "" : "; --dry-run lists them all"));
-    return client_exit::refused;
+    if (!has_left_out_keys() && !must_stop_for_losses()) return client_exit::done;
+    if (options_.dry_run && !options_.allow_incomplete) {
+      print_line("armazem: an import would store nothing. With --allow-incomplete, it stores the rest");
+    }
+    return exit_code_of_losses();
   }
 
   // The keys of a Redis server are named all, because there is no file in which the user could find them.
-  [[nodiscard]] bool shows_all_errors() const noexcept { return options_.dry_run || !has_lines_; }
+  [[nodiscard]] bool shows_all_errors() const noexcept {
+    return (options_.dry_run && !options_.precedes_import) || !has_lines_;
+  }
 
   void print_left_out() const {
     std::string reasons;
     for (const auto& [why, keys] : plan_.source.left_out()) reasons += ", " + why + ": " + std::to_string(keys);
     if (!reasons.empty()) print_line("armazem: keys that were left out: " + printable(reasons.substr(2)));
+    if (errors_ == 0) return;
+    const bool all_shown = shows_all_errors() || errors_ <= errors_shown_max;
+    print_line("armazem: " + std::to_string(errors_) + (has_lines_ ? " lines" : " keys") + " could not be imported" +
+               (all_shown ? "" : "; --dry-run lists them all"));
   }
 
   void print_exceptions() const {
@@ -179,11 +219,11 @@ class Import {
     if (expired_ > 0) print_line(std::to_string(expired_) + " more expired after the export and were left out");
   }
 
-  void print_notes() const {
-    for (const auto& [text, seen] : plan_.source.notes().kinds()) {
+  void print_notes(const ImportNotes& notes, const std::string& beginning) const {
+    for (const auto& [text, seen] : notes.kinds()) {
       const std::string more = seen.count > 1 ? " and " + std::to_string(seen.count - 1) + " more" : "";
       const std::string where = plan_.redis != nullptr ? "" : "line " + std::to_string(seen.first_line) + more + ": ";
-      print_line("armazem: warning: " + where + printable(text));
+      print_line(beginning + where + printable(text));
     }
   }
 
@@ -206,7 +246,7 @@ class Import {
 
   // One at a time, so that the errors are in the order of their lines.
   Task<void> check_all() {
-    while (true) {
+    while (!failure_) {
       const std::optional<ImportLine> line = next_line();
       if (!line) {
         const bool goes_on = co_await read_more();
@@ -219,6 +259,7 @@ class Import {
 
   Task<void> check(const ImportLine& line) {
     co_await ask_server();
+    if (failure_) co_return;
     const std::string why = co_await server_.check(line.operation);
     if (why.empty()) ++done_;
     else print_error(line.number, line.key, why);
@@ -229,8 +270,11 @@ class Import {
     if (std::exchange(has_asked_server_, true)) co_return;
     std::optional<Failure> failure = co_await server_.ask_server();
     if (!failure) co_return;
-    if (options_.dry_run) print_line("armazem: warning: limits and permissions are not checked: " + failure->message);
-    else if (failure->exit_code == client_exit::unavailable) failure_ = std::move(failure);
+    if (options_.dry_run && !options_.precedes_import) {
+      print_line("armazem: warning: limits and permissions are not checked: " + failure->message);
+    } else if (failure->exit_code == client_exit::unavailable) {
+      failure_ = std::move(failure);
+    }
   }
 
   // The server is asked for its limit only when the first collection comes.
@@ -388,7 +432,7 @@ class Import {
     for (int attempt = 0; !lines.empty() && !failure_; ++attempt) {
       if (attempt > 0) co_await session_.pause(attempt);
       const std::string body = batch_body(lines);
-      std::string headers = session_.headers + "Content-Type: application/json\r\nPrefer: wait=30, return=minimal\r\n";
+      std::string headers = session_.headers + "Content-Type: application/json\r\nPrefer: return=minimal\r\n";
       if (!plan_.keeps_versions) {
         headers += "Idempotency-Key: import-" + run_id_ + "-" + std::to_string(lines.front().ordinal) + "-" +
                    std::to_string(lines.size()) + "\r\n";
@@ -396,7 +440,7 @@ class Import {
       const HttpRequest request{.method = "POST", .target = "/batch", .headers = headers, .body = body};
       HttpAnswer answer;
       const Deadline deadline = Deadline::after(session_.time.now(), options_.timeout);
-      const Result<void> exchanged = co_await client.exchange(request, deadline, answer);
+      const Result<void> exchanged = co_await session_.exchange(client, request, deadline, answer);
       if (exchanged && answer.status == 200) {
         lines = retry_later(std::move(lines), answer.body);
         if (!lines.empty() && attempt >= import_attempts_max) {
@@ -442,7 +486,10 @@ class Import {
     for (std::size_t i = 0; i < lines.size(); ++i) {
       const json::value& result = (*results)[i];
       const auto status = result.at("status").to_number<int>();
-      if (status < 300) {
+      if (status == 202) {
+        retry_reason_ = only_queued().message;
+        again.push_back(std::move(lines[i]));
+      } else if (status < 300) {
         ++done_;
         const json::value* const outcome = result.find_pointer("/outcome", ec);
         if (outcome != nullptr && *outcome == "superseded") ++newer_;
@@ -500,23 +547,6 @@ class Import {
   std::uint64_t bytes_ = 0;
 };
 
-// A file is read once before anything is imported. A pipe can only be checked at its end.
-std::optional<Failure> check_whole(const ClientOptions& options, const ImportFormat& format, TextInput& input) {
-  const OpenedSource source = format.open(input);
-  if (!source) return unreadable(options, source.error());
-  TransferProgress progress(options.quiet, false, "checking: ");
-  const std::function<double()> part = [&input] { return input.progress(); };
-  NextEntry entry = next_of(**source);
-  for (std::uint64_t count = 1; entry && *entry; entry = next_of(**source)) {
-    progress.show(count++, 0, part);
-  }
-  progress.clear();
-  if (!entry) return unreadable(options, entry.error());
-  if (!options.allow_incomplete && !(*source)->cut_off().empty()) return incomplete(options, **source);
-  if (const Result<void> rewound = input.rewind(); !rewound) return unreadable(options, rewound.error());
-  return std::nullopt;
-}
-
 Result<const ImportFormat*> format_of(const ClientOptions& options, const TextInput& input) {
   if (input.is_dump()) {
     if (!options.format.empty() && options.format != "rdb") {
@@ -528,6 +558,8 @@ Result<const ImportFormat*> format_of(const ClientOptions& options, const TextIn
     return find_import_format("rdb");
   }
   if (const Result<void> other = refuse_logged_commands(input.head()); !other) return fail(other.error());
+  const Result<void> readable = options.allow_incomplete ? Result<void>() : check_encoding(input.head());
+  if (!readable) return fail(readable.error());
   if (options.format.empty()) return recognise_format(input.head(), options.path);
   return find_import_format(options.format);
 }
@@ -540,6 +572,31 @@ bool is_of_append_only_folder(const std::filesystem::path& path) {
   return path.string().ends_with(".aof.manifest");
 }
 
+// Runs `import` as the check, if that is needed, and then as the import.
+Task<int> check_and_import(ClientSession& session, bool checks, std::function<Task<int>(ClientSession&)> import) {
+  if (checks) {
+    ClientOptions options = session.options;
+    options.dry_run = true;
+    options.precedes_import = true;
+    ClientSession check{options, session.time, session.loop, session.sweeper, session.endpoint, session.headers};
+    const int exit_code = co_await import(check);
+    if (exit_code != client_exit::done) co_return exit_code;
+  }
+  co_return co_await import(session);
+}
+
+Task<int> import_file(ClientSession& session, const ImportFormat& format, TextInput& input) {
+  const ClientOptions& options = session.options;
+  const OpenedSource source = format.open(input);
+  if (!source) co_return report(unreadable(options, source.error()), options.json);
+  const bool keeps_versions = format.name == "armazem" && !options.as_new;
+  Import import(session, {**source, format.name, keeps_versions, [&input] { return input.progress(); }});
+  const int exit_code = co_await import.run();
+  if (exit_code != client_exit::done || !options.precedes_import) co_return exit_code;
+  const Result<void> rewound = input.rewind();
+  co_return rewound ? client_exit::done : report(unreadable(options, rewound.error()), options.json);
+}
+
 Task<int> import_from_redis(ClientSession& session) {
   const ClientOptions& options = session.options;
   const OrFailure<RedisAddress> address = redis_address_of(options);
@@ -547,7 +604,8 @@ Task<int> import_from_redis(ClientSession& session) {
   // If the server refuses to tell its limit, the first batch finds out why.
   DryRun server(session);
   const std::optional<Failure> unasked = co_await server.ask_server();
-  if (unasked && unasked->exit_code == client_exit::unavailable && !options.dry_run) {
+  const bool needs_server = !options.dry_run || options.precedes_import;
+  if (unasked && unasked->exit_code == client_exit::unavailable && needs_server) {
     co_return report(*unasked, options.json);
   }
   RedisSource source(session, *address, server.value_bytes_max());
@@ -558,10 +616,9 @@ Task<int> import_from_redis(ClientSession& session) {
     std::string databases;
     for (const int database : survey.databases) databases += ", " + std::to_string(database);
     if (!databases.empty()) databases.replace(0, 1, survey.databases.size() > 1 ? " in databases" : " in database");
-    print_line("reading " + address->text() + ": " + std::to_string(survey.keys) + " keys" + databases +
+    print_line((options.precedes_import ? "checking " : "reading ") + address->text() + ": " + std::to_string(survey.keys) + " keys" + databases +
                (options.prefix.empty() ? "" : ", into " + printable(options.prefix)));
   }
-  for (const std::string& warning : survey.warnings) print_line("armazem: warning: " + printable(warning));
   Import import(session, {source, "redis", false, [&source] { return source.progress(); }, &source});
   co_return co_await import.run();
 }
@@ -570,12 +627,13 @@ Task<int> import_from_redis(ClientSession& session) {
 
 Task<int> import_entries(ClientSession& session) {
   const ClientOptions& options = session.options;
-  if (is_redis_url(options.path)) co_return co_await import_from_redis(session);
+  const bool checks = !options.allow_incomplete && !options.dry_run;
+  if (is_redis_url(options.path)) co_return co_await check_and_import(session, checks, import_from_redis);
   if (is_of_append_only_folder(options.path)) {
     const Error error{ErrorCode::invalid_argument, "it is or has a manifest, " + std::string(append_only_advice)};
     co_return report(unreadable(options, error), options.json);
   }
-  const Result<std::unique_ptr<TextInput>> opened = TextInput::open(options.path, options.encoding);
+  const Result<std::unique_ptr<TextInput>> opened = TextInput::open(options.path, options.encoding, checks);
   if (!opened) {
     Failure failure = unreadable(options, opened.error());
     failure.message = io::without_password(std::move(failure.message), options.path);  // it may be a database's URL
@@ -593,19 +651,9 @@ Task<int> import_entries(ClientSession& session) {
     print_line("armazem: warning: " + source_name(options) + " is empty");
   }
   // Damage in a dump shows only at its end, and can have changed any value.
-  if (input.can_rewind() && (!options.allow_incomplete || input.is_dump()) && !options.dry_run) {
-    if (const auto failure = check_whole(options, format, input)) co_return report(*failure, options.json);
-  }
-  const OpenedSource source = format.open(input);
-  if (!source) co_return report(unreadable(options, source.error()), options.json);
-  const bool keeps_versions = format.name == "armazem" && !options.as_new;
-  Import import(session, {**source, format.name, keeps_versions, [&input] { return input.progress(); }});
-  const int exit_code = co_await import.run();
-  if (input.assumed_windows_1252()) {
-    print_line("armazem: warning: " + source_name(options) +
-               " is not UTF-8 and was read as Windows-1252. If accents are wrong, use --encoding");
-  }
-  co_return exit_code;
+  const bool checks_dump = input.is_dump() && input.can_rewind() && !options.dry_run;
+  const auto import = [&format, &input](ClientSession& pass) { return import_file(pass, format, input); };
+  co_return co_await check_and_import(session, checks || checks_dump, import);
 }
 
 }  // namespace armazem::cli

@@ -1,7 +1,6 @@
 // One JSON object: each member is a key. What is nested stays one JSON value.
 #include "cli/import/formats.h"
 #include "cli/import/json_source.h"
-#include "cli/import/redis_dumps.h"
 
 namespace armazem::cli {
 namespace {
@@ -14,7 +13,6 @@ class ObjectSource final : public JsonSource {
   bool read(const JsonItem& item, ImportEntry& entry) override {
     entry.key = item.name;
     set_json_value(entry, item.text);
-    if (may_be_member_of_dump(item.text)) note(item.line, possible_dump_warning);
     return true;
   }
 };

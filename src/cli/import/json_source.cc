@@ -117,9 +117,10 @@ void JsonSource::at_end(bool ended_early) {
   if (ended_early) set_cut_off("is cut off: it ends in the middle of the JSON");
 }
 
-void JsonSource::note_rest(const JsonRecord& record, std::uint64_t line) {
+void JsonSource::lose_rest(const JsonRecord& record, std::uint64_t line) {
   for (const JsonMember& member : record.rest()) {
-    if (member.value != "null") note(line, "the member " + quoted_start(member.name) + " is not imported");
+    const bool is_empty = member.value == "null" || member.value == "{}" || member.value == "\"\"";
+    if (!is_empty) lose(line, "the member " + quoted_start(member.name) + " is not imported");
   }
 }
 

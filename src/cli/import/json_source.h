@@ -50,7 +50,7 @@ class JsonSource : public EntrySource {
   // False: the item is no entry.
   virtual bool read(const JsonItem& item, ImportEntry& entry) = 0;
   virtual void at_end(bool ended_early);
-  void note_rest(const JsonRecord& record, std::uint64_t line);
+  void lose_rest(const JsonRecord& record, std::uint64_t line);
   // In `read`: the whole input cannot be imported.
   void refuse_input(Error why) { refusal_ = std::move(why); }
 

@@ -6,6 +6,7 @@
 #include "cli/import/formats.h"
 #include "cli/import/json_source.h"
 #include "cli/import/redis_dumps.h"
+#include "core/version.h"
 #include "http/protocol/spellings.h"
 
 namespace armazem::cli {
@@ -39,16 +40,13 @@ class RecordSource final : public JsonSource {
 
  private:
   // Our own records name the type of a collection by "content_type".
-  Result<void> check_for_dump(const JsonRecord& record, std::uint64_t line) {
+  static Result<void> check_for_dump(const JsonRecord& record, std::uint64_t line) {
     const auto text = [&record](std::string_view name) { return text_of_member(record, name).value_or(""); };
     const std::string type = text("type");
     const std::string database = text("db") + text("database");
     if ((type.empty() && database.empty()) || !text("content_type").empty()) return {};
     const std::string ttl = text("ttl");
-    const DumpMarks marks{type, database, ttl};
-    Result<void> plain = refuse_entry_of_dump(marks, line);
-    if (plain && may_be_entry_of_dump(marks)) note(line, possible_dump_warning);
-    return plain;
+    return refuse_entry_of_dump({type, database, ttl}, line);
   }
 
   bool read(const JsonItem& item, ImportEntry& entry) override {
@@ -62,9 +60,13 @@ class RecordSource final : public JsonSource {
     if (const std::optional<std::string_view> ttl = record.take("ttl_seconds")) set_ttl(entry, unquoted(*ttl));
     take_wrangler_members(record, entry);
     if (record.take("flags")) {
-      note(entry.line, "the member 'flags' is not imported; if the value is Consul's base64, use --format consul");
+      lose(entry.line, "the member 'flags' is not imported; if the value is Consul's base64, use --format consul");
     }
-    note_rest(record, entry.line);
+    // A list of ours also says how each value was stored there. The copy has a version of its own.
+    if (Version::parse(text_of_member(record, "version").value_or(""))) {
+      record.drop({"version", "written_at", "size", "source"});
+    }
+    lose_rest(record, entry.line);
     return true;
   }
 };

@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "cli/import/text_input.h"
-#include "core/redis_names.h"
 #include "core/text.h"
 #include "io/saved_text.h"
 
@@ -123,17 +122,6 @@ Result<void> refuse_entry_of_dump(const DumpMarks& marks, std::uint64_t line) {
   const bool loses_nothing = !is_type_of_collection(marks.type) && is_in_first_database && marks.ttl != "-1";
   if (loses_nothing || !is_certainly_of_dump(marks)) return {};
   return wrong_in_line(line, dump_with_types() + ". If it is no dump, rename its 'type' or 'db'");
-}
-
-bool may_be_entry_of_dump(const DumpMarks& marks) {
-  const std::uint64_t database = parse_digits<std::uint64_t>(marks.database).value_or(0);
-  return is_type_of_collection(marks.type) || (database != 0 && database < std::uint64_t{redis_databases});
-}
-
-// The search for the name spares most members a second parse.
-bool may_be_member_of_dump(std::string_view json) {
-  if (!json.starts_with('{') || !io::lower_case(json).contains("\"type\"")) return false;
-  return is_type_of_redis(marks_of_object(json_beginning(json)).type);
 }
 
 }  // namespace armazem::cli

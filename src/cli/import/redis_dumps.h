@@ -1,7 +1,7 @@
 // Text that Redis or its tools have written. None is a format of import, so each is refused with the way to bring it in.
 // Read as another format, a hash would become a string, and all databases would become one.
 //
-// Files of settings also have types such as "list" and "hash", so such a word alone gets only a warning. A file is
+// Files of settings also have types such as "list" and "hash", so such a word alone proves nothing. A file is
 // certainly a dump if a type of Redis comes with the number of a database or the time to live -1, or if only Redis has
 // that type.
 #pragma once
@@ -29,13 +29,6 @@ struct DumpMarks {
 };
 // Fails if the entry is certainly of a dump. A string of database 0 passes, because it arrives as it was.
 [[nodiscard]] Result<void> refuse_entry_of_dump(const DumpMarks& marks, std::uint64_t line);
-
-// These return whether the entry deserves the warning below. `json` is the value of one member of an object.
-[[nodiscard]] bool may_be_entry_of_dump(const DumpMarks& marks);
-[[nodiscard]] bool may_be_member_of_dump(std::string_view json);
-inline constexpr std::string_view possible_dump_warning =
-    "this may be a dump of Redis, but it is imported as plain values, without types and databases. To keep those, load "
-    "it into a Redis server, then run 'armazem import --from redis://HOST:PORT'";
 
 [[nodiscard]] bool is_type_of_redis(std::string_view name);
 

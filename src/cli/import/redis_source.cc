@@ -55,6 +55,7 @@ Task<std::optional<Failure>> RedisSource::open() {
                    "it is a node of a Redis Cluster, so it has only a part of the keys. Import each primary that "
                    "CLUSTER NODES lists, with --allow-incomplete");
   }
+  for (const std::string& loss : survey_.losses) lose(0, loss);
   leave_out("database above " + std::to_string(redis_databases - 1), survey_.keys_in_higher_databases);
   databases_.assign(survey_.databases.begin(), survey_.databases.end());
   databases_.insert(databases_.end(), survey_.higher_databases.begin(), survey_.higher_databases.end());
@@ -224,7 +225,7 @@ Task<void> RedisSource::read_part() {
     leave_out_key(key.name, "keeps changing");
     note(0, "stop the writers of keys that keep changing, or copy them as they are read, with --allow-incomplete");
   } else {
-    if (part.kind == Kind::last_changed) note(0, "the key " + quoted_start(key.name) + " changed while it was copied");
+    if (part.kind == Kind::last_changed) lose(0, "the key " + quoted_start(key.name) + " changed while it was copied");
     const bool is_last = part.kind != Kind::more;
     // A small stream needs no upload, so it can share a batch with other keys.
     const bool is_whole = key.shape == Shape::stream && is_last && part.number == 0 && !reader.has_begun_again();
@@ -248,6 +249,9 @@ bool RedisSource::add_entry(const RedisKey& key, std::vector<std::string> string
   if (!stored) {
     leave_out_key(key.name, "a score is not a number");
     return false;
+  }
+  if (key.shape == Shape::hash && survey_.hides_field_expiry) {
+    lose(0, "fields of hashes may have an expiry of their own, which a copy lacks; with +info, the import can tell");
   }
   ImportEntry& entry = entries_.emplace_back();
   entry.line = ++made_;

@@ -16,7 +16,8 @@ struct RedisSurvey {
   std::vector<int> higher_databases;  // Their keys can only be named.
   std::uint64_t keys_in_higher_databases = 0;  // These cannot even be named, because SELECT is refused.
   bool is_cluster = false;
-  std::vector<std::string> warnings;
+  bool hides_field_expiry = false;  // Fields of hashes can expire there, and INFO does not say whether any do.
+  std::vector<std::string> losses;  // What a copy would lack.
 };
 
 // A failure is the connection's. It needs neither INFO nor, for database 0, SELECT, which a user may lack.

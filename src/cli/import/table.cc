@@ -16,9 +16,6 @@ class TableSource final : public EntrySource {
  public:
   TableSource(TextInput& input, TableLayout layout) : input_(input), layout_(std::move(layout)) {
     if (layout_.title_line != 0) note(layout_.title_line, "the text above the header is not imported");
-    for (const std::string& name : layout_.other_columns) {
-      note(layout_.lines_before, "the column " + quoted_start(name) + " is not imported");
-    }
   }
 
   NextEntry next() override {
@@ -30,7 +27,7 @@ class TableSource final : public EntrySource {
       if (!is_data(row, *line)) continue;
       const DumpMarks marks{cell_of(row, layout_.type), cell_of(row, layout_.database), cell_of(row, layout_.ttl)};
       if (const Result<void> plain = refuse_entry_of_dump(marks, *line); !plain) return fail(plain.error());
-      if (may_be_entry_of_dump(marks)) note(*line, possible_dump_warning);
+      lose_other_columns(row, *line);
       return std::optional(entry_of(row, *line));
     }
   }
@@ -63,10 +60,18 @@ class TableSource final : public EntrySource {
       set_cut_off("is cut off: its last row, in line " + std::to_string(line) + ", lacks cells");
       return false;
     }
-    const bool repeats_header = !layout_.header.empty() && cells.size() >= layout_.header.size() &&
+    const bool repeats_header = cells.size() >= layout_.header.size() &&
                                 std::equal(layout_.header.begin(), layout_.header.end(), cells.begin());
     if (repeats_header) note(line, "a repeated header is not imported");
     return !repeats_header;
+  }
+
+  void lose_other_columns(TableRow& row, std::uint64_t line) {
+    for (const std::size_t column : layout_.other_columns) {
+      if (cell_of(row, column).empty()) continue;
+      const std::string& name = layout_.header[column];
+      lose(line, "the column " + (name.empty() ? std::to_string(column + 1) : quoted_start(name)) + " is not imported");
+    }
   }
 
   [[nodiscard]] std::size_t value_column() const noexcept {
@@ -106,10 +111,6 @@ class TableSource final : public EntrySource {
   }
 
   void note_doubts(const ImportEntry& entry) {
-    if (std::exchange(is_first_, false) && layout_.header.empty()) {
-      note(entry.line, "no header was recognised, so " + quoted_start(entry.key) + " is a key; --skip " +
-                           std::to_string(entry.line) + " leaves it out");
-    }
     if (layout_.is_ours()) return;
     if (io::without_blanks(entry.key).size() != entry.key.size())
       note(entry.line, "the blanks around the key are kept");
@@ -118,7 +119,6 @@ class TableSource final : public EntrySource {
 
   TextInput& input_;
   const TableLayout layout_;
-  bool is_first_ = true;
 };
 
 }  // namespace

@@ -77,7 +77,8 @@ std::optional<TableLayout> layout_of_header(std::string_view line, char separato
     const std::string& cell = row.cells()[i];
     layout.padded = layout.padded || cell.starts_with(' ') || (i + 1 < layout.columns && cell.ends_with(' '));
     layout.header.emplace_back(io::without_blanks(cell));
-    if (!names[i].empty()) layout.other_columns.push_back(layout.header.back());
+    const std::array used{layout.key, layout.value, layout.value_base64, layout.content_type, layout.expires_at, layout.ttl};
+    if (std::ranges::find(used, TableLayout::Column(i)) == used.end()) layout.other_columns.push_back(i);
   }
   return layout;
 }
@@ -107,48 +108,6 @@ std::optional<TableLayout> layout_with_header(HeadLines lines, std::size_t first
   return std::nullopt;
 }
 
-// Whether most rows have two cells. `padded`: all of those have a blank after the separator.
-bool has_two_columns(HeadLines lines, char separator, bool& padded) {
-  std::size_t rows = 0;
-  std::size_t pairs = 0;
-  padded = true;
-  std::optional<TableRow> row;
-  for (const std::string_view line : lines) {
-    if (!row) row.emplace(separator, false);
-    if (!row->add_line(line, "\n")) continue;
-    const std::size_t used = row->cells_used();
-    if (used > 0 && !line.starts_with('#')) ++rows;
-    if (used > 0 && used <= 2 && row->cells().size() >= 2 && row->error().empty()) {
-      ++pairs;
-      padded = padded && line.find(std::string{separator, ' '}) == line.find(separator);
-    }
-    row.reset();
-  }
-  return 2 * pairs > rows;
-}
-
-Result<TableLayout> layout_without_header(HeadLines lines, std::size_t first, std::string_view separators) {
-  std::optional<TableLayout> found;
-  for (const char separator : separators) {
-    TableLayout layout;
-    if (!has_two_columns(lines.subspan(first), separator, layout.padded)) continue;
-    if (found) {
-      std::string why = "both '";
-      why.append(1, found->separator).append("' and '").append(1, separator);
-      return fail(ErrorCode::invalid_argument, why + "' may separate its columns; add a header with 'key' and 'value'");
-    }
-    layout.separator = separator;
-    layout.lines_before = first;
-    layout.key = 0;
-    layout.value = 1;
-    found = std::move(layout);
-    if (separator == '\t') break;  // nobody types one into a cell
-  }
-  if (found) return *std::move(found);
-  return fail(ErrorCode::invalid_argument,
-              "the table needs a header with the columns 'key' and 'value', or exactly two columns");
-}
-
 }  // namespace
 
 Result<TableLayout> find_table_layout(std::string_view head) {
@@ -159,7 +118,7 @@ Result<TableLayout> find_table_layout(std::string_view head) {
   if (is_told) separators = lines[0].substr(4);
   const std::size_t first = is_told ? 1 : 0;
   if (std::optional<TableLayout> layout = layout_with_header(lines, first, separators)) return *std::move(layout);
-  return layout_without_header(lines, first, separators);
+  return fail(ErrorCode::invalid_argument, "the table needs a header with the columns 'key' and 'value'");
 }
 
 }  // namespace armazem::cli

@@ -8,6 +8,7 @@
 #include <cstring>
 #include <utility>
 
+#include "cli/import/entry_fields.h"
 #include "core/text.h"
 #include "redis_files/dump_format.h"
 
@@ -17,9 +18,6 @@ namespace {
 constexpr unsigned read_piece_bytes = 64 * 1024;
 constexpr std::size_t head_bytes = std::size_t{256} * 1024;
 constexpr std::size_t head_lines_max = 200;
-constexpr std::size_t western_run_bytes_max = 3;
-
-bool is_ascii(char c) noexcept { return static_cast<unsigned char>(c) < 0x80; }
 
 std::size_t find_line_end(std::string_view text) noexcept {
   return static_cast<std::size_t>(std::ranges::find_if(text, [](char c) { return c == '\n' || c == '\r'; }) -
@@ -32,21 +30,6 @@ std::string_view line_end_at(std::string_view text, std::size_t at) noexcept {
   return text.substr(at).starts_with("\r\n") ? "\r\n" : "\r";
 }
 
-// Western text has few accented letters in a row, unlike Cyrillic or Chinese. The rare signs of Windows-1252 are the
-// common letters of DOS and the old Macintosh.
-bool looks_western(std::string_view bytes) {
-  constexpr std::string_view rare = "\x81\x82\x83\x86\x87\x88\x89\x8B\x8D\x8E\x8F\x90\x98\x9B\x9D";
-  const auto* at = bytes.begin();
-  while ((at = std::find_if_not(at, bytes.end(), is_ascii)) != bytes.end()) {
-    const std::string_view run(at, std::find_if(at, bytes.end(), is_ascii));
-    if (run.size() > western_run_bytes_max || is_utf8(run) || run.find_first_of(rare) != std::string_view::npos) {
-      return false;
-    }
-    at = run.end();
-  }
-  return true;
-}
-
 }  // namespace
 
 std::unexpected<Error> wrong_in_line(std::uint64_t line, std::string_view why) {
@@ -57,7 +40,8 @@ std::unexpected<Error> entry_too_large(std::uint64_t line) {
   return wrong_in_line(line, "an entry is larger than " + std::to_string(entry_bytes_max >> 20U) + " MiB");
 }
 
-Result<std::unique_ptr<TextInput>> TextInput::open(const std::string& path, const std::string& encoding) {
+Result<std::unique_ptr<TextInput>> TextInput::open(const std::string& path, const std::string& encoding,
+                                                   bool keeps_pipe) {
   std::unique_ptr<TextInput> input(new TextInput(encoding));
   input->file_.reset(path == "-" ? gzdopen(::dup(STDIN_FILENO), "r") : gzopen(path.c_str(), "r"));
   if (!input->file_) return fail(ErrorCode::invalid_argument, std::strerror(errno));
@@ -65,20 +49,24 @@ Result<std::unique_ptr<TextInput>> TextInput::open(const std::string& path, cons
   struct stat about{};
   const int found = path == "-" ? ::fstat(STDIN_FILENO, &about) : ::stat(path.c_str(), &about);
   if (found == 0 && S_ISREG(about.st_mode)) input->size_ = static_cast<std::uint64_t>(about.st_size);
+  if (keeps_pipe && input->size_ == 0) input->copy_.emplace();
   if (auto begun = input->begin(); !begun) return fail(begun.error());
   return input;
 }
 
 Result<void> TextInput::rewind() {
+  if (copy_) {
+    reads_copy_ = true;
+    if (auto rewound = copy_->rewind(); !rewound) return rewound;
+    return begin();
+  }
   if (gzrewind(file_.get()) != 0) return fail(ErrorCode::invalid_argument, "it cannot be read a second time");
   return begin();
 }
 
 Result<void> TextInput::begin() {
-  bytes_.clear();
   buffer_.clear();
   decoder_.reset();
-  western_.reset();
   taken_ = 0;
   line_ = 0;
   line_end_ = "\n";
@@ -88,7 +76,6 @@ Result<void> TextInput::begin() {
   // A text may begin like a dump, but UTF-8 never has the bytes of a dump's first record.
   is_dump_ = redis_files::has_dump_signature(bytes_) && bytes_.compare(redis_files::signature_bytes, 1, "\xF5") >= 0;
   const bool is_told = !is_dump_ && found.mark_bytes == 0 && !encoding_.empty();
-  may_be_western_ = !is_dump_ && found.mark_bytes == 0 && !is_told;
   if (is_told || found.name != "UTF-8") {
     Result<io::TextDecoder> decoder = io::TextDecoder::open(is_told ? encoding_ : found.name);
     if (!decoder) return fail(decoder.error());
@@ -99,12 +86,25 @@ Result<void> TextInput::begin() {
   return done;
 }
 
-// Not with gzgets, which cannot tell a zero byte in a damaged file from the end of its text.
 Result<void> TextInput::read_bytes() {
-  const std::size_t kept = bytes_.size();
-  bytes_.resize(kept + read_piece_bytes);
-  const int count = gzread(file_.get(), &bytes_[kept], read_piece_bytes);
-  bytes_.resize(kept + static_cast<std::size_t>(std::max(count, 0)));
+  if (!copy_) return read_file();
+  if (!reads_copy_) {
+    if (auto read = read_file(); !read) return read;
+    return ended_ ? Result<void>() : copy_->add(bytes_);
+  }
+  const Result<std::optional<std::string_view>> piece = copy_->next();
+  if (!piece) return fail(piece.error());
+  if (!*piece) return read_file();
+  bytes_ = **piece;
+  ended_ = false;
+  return {};
+}
+
+// Not with gzgets, which cannot tell a zero byte in a damaged file from the end of its text.
+Result<void> TextInput::read_file() {
+  bytes_.resize(read_piece_bytes);
+  const int count = gzread(file_.get(), bytes_.data(), read_piece_bytes);
+  bytes_.resize(static_cast<std::size_t>(std::max(count, 0)));
   ended_ = count <= 0;
   if (!ended_) return {};
   char none[2];
@@ -118,29 +118,9 @@ Result<void> TextInput::read_bytes() {
 }
 
 Result<void> TextInput::decode_bytes() {
-  std::string_view ready = bytes_;
-  Result<void> done;
-  if (decoder_) {
-    done = decoder_->add(ready, ended_, buffer_);
-  } else if (!may_be_western_ || std::ranges::all_of(ready, is_ascii)) {
-    buffer_.append(ready);
-  } else {
-    // A few bytes at the end may be the beginning of a character of UTF-8.
-    const auto last =
-        static_cast<std::size_t>(std::ranges::find_if(ready.rbegin(), ready.rend(), is_ascii) - ready.rbegin());
-    if (!ended_ && last <= western_run_bytes_max) ready.remove_suffix(last);
-    may_be_western_ = looks_western(ready);
-    if (may_be_western_ && !std::ranges::all_of(ready, is_ascii)) {
-      Result<io::TextDecoder> western = io::TextDecoder::open("WINDOWS-1252");
-      if (!western) return fail(western.error());
-      western_ = std::move(*western);
-      done = western_->add(ready, true, buffer_);
-    } else {
-      buffer_.append(ready);
-    }
-  }
-  bytes_.erase(0, ready.size());
-  return done;
+  if (decoder_) return decoder_->add(bytes_, ended_, buffer_);
+  buffer_.append(bytes_);
+  return {};
 }
 
 Result<void> TextInput::fill() {
@@ -191,6 +171,21 @@ Result<std::optional<std::string_view>> TextInput::next_line() {
 double TextInput::progress() const {
   if (size_ == 0) return -1;
   return std::min(1.0, static_cast<double>(gzoffset(file_.get())) / static_cast<double>(size_));
+}
+
+Result<void> check_encoding(std::string_view head) {
+  if (head.substr(0, 2).contains('\0')) {
+    return fail(ErrorCode::invalid_argument,
+                "it is not text, or UTF-16 without a byte order mark; for that, use --encoding utf-16le or utf-16be");
+  }
+  if (head.contains('\0')) return {};
+  std::uint64_t number = 1;
+  for (const std::string_view line : first_lines(head)) {
+    const bool may_be_cut = head.size() >= head_bytes && line.end() == head.end();
+    if (!may_be_cut && !is_utf8(line)) return wrong_in_line(number, not_utf8);
+    ++number;
+  }
+  return {};
 }
 
 std::vector<std::string_view> first_lines(std::string_view head) {

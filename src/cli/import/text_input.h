@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "cli/files.h"
+#include "cli/spool.h"
 #include "core/limits.h"
 #include "core/result.h"
 #include "io/saved_text.h"
@@ -26,8 +27,9 @@ inline constexpr std::size_t entry_bytes_max = 2 * limits::value_bytes_max;
 class TextInput {
  public:
   // "-": standard input. A byte order mark names the encoding, else `encoding` does. Without either it is UTF-8,
-  // unless it looks like UTF-16 or Windows-1252. Bytes that should be UTF-8 are passed on unchecked.
-  static Result<std::unique_ptr<TextInput>> open(const std::string& path, const std::string& encoding);
+  // and its bytes are passed on unchecked. With `keeps_pipe`, a pipe is copied while it is read, so it can be rewound.
+  static Result<std::unique_ptr<TextInput>> open(const std::string& path, const std::string& encoding,
+                                                 bool keeps_pipe = false);
 
   // The beginning, to recognise the format by. Valid until the first piece or line is taken.
   [[nodiscard]] std::string_view head() const noexcept { return buffer_; }
@@ -44,9 +46,8 @@ class TextInput {
   [[nodiscard]] std::uint64_t line() const noexcept { return line_; }
   [[nodiscard]] std::string_view line_end() const noexcept { return line_end_; }
 
-  [[nodiscard]] bool assumed_windows_1252() const noexcept { return western_.has_value(); }
-  // False for a pipe, which can be read only once.
-  [[nodiscard]] bool can_rewind() const noexcept { return size_ != 0; }
+  // A pipe can be rewound once, and only with `keeps_pipe`.
+  [[nodiscard]] bool can_rewind() const noexcept { return size_ != 0 || copy_; }
   Result<void> rewind();
   // The part of the file that has been read, from 0 to 1; negative if unknown.
   [[nodiscard]] double progress() const;
@@ -55,6 +56,7 @@ class TextInput {
   explicit TextInput(std::string encoding) : encoding_(std::move(encoding)) {}
   Result<void> begin();
   Result<void> read_bytes();
+  Result<void> read_file();
   Result<void> decode_bytes();
   Result<void> fill();
 
@@ -65,14 +67,17 @@ class TextInput {
   bool is_dump_ = false;
   std::string bytes_;  // read, but not decoded yet
   std::optional<io::TextDecoder> decoder_;
-  std::optional<io::TextDecoder> western_;
-  bool may_be_western_ = false;
+  std::optional<Spool> copy_;  // of a pipe
+  bool reads_copy_ = false;
   std::string buffer_;
   std::size_t taken_ = 0;  // of the buffer
   std::string long_line_;
   std::uint64_t line_ = 0;
   std::string_view line_end_;
 };
+
+// Fails if the head shows that the file is text, but not in the encoding in which it is read.
+[[nodiscard]] Result<void> check_encoding(std::string_view head);
 
 // The first lines of a head, without their line ends.
 [[nodiscard]] std::vector<std::string_view> first_lines(std::string_view head);

@@ -1,4 +1,4 @@
-"""add with limits, put --keep-ttl, watch --expiries, and get --json of other charsets."""
+"""add with limits, put --keep-ttl, expiries in a watch, and get --json of other charsets."""
 
 import select
 
@@ -29,7 +29,7 @@ def test_put_keeps_the_expiry(ask, key):
 
 
 def test_watch_shows_expiries(ask, begin, server, key):
-    watch = begin("watch", "--url", url_of(server), key, "--expiries")
+    watch = begin("watch", "--url", url_of(server), key)
     lines = []
     until(lambda: ask("put", f"{key}/open", "x") and has_output(watch), 30, "the watch is open")
     version = ask("put", key, "x", "--ttl", "1").out.decode().strip()

@@ -75,7 +75,7 @@ def test_a_spreadsheet_sees_only_text(filled: Folder, tmp_path: Path) -> None:
     saved = io.StringIO()
     csv.writer(saved, delimiter=";").writerows(rows)
     copy = Folder(filled.server, "copy-" + filled.prefix, tmp_path)
-    assert copy.take(saved.getvalue().encode("cp1252")).code == 0
+    assert copy.take(saved.getvalue().encode("cp1252"), "--encoding", "cp1252").code == 0
     assert contents(copy, filled.prefix) == contents(filled)
 
 
@@ -90,7 +90,7 @@ END = b'{"end":true,"entries":1}\n'
 
 
 def answer_with(body: bytes) -> bytes:
-    return b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body)
+    return b"HTTP/1.1 200 OK\r\nArmazem-Source: store\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body)
 
 
 def test_only_the_same_export_is_resumed(run: Any, fake_server: Any, tmp_path: Path) -> None:

@@ -125,9 +125,13 @@ def test_what_cannot_be_copied_is_named_and_counted(start_redis, copy, ours, dry
     redis, theirs = start_redis("--databases", 300)
     fill(theirs, ("SET", "fits", b"v" * VALUE_MAX), ("SET", "string", b"v" * (VALUE_MAX + 1)))
     fill(theirs, ("HSET", "huge", "a", b"v" * (20 * VALUE_MAX)))
-    fill(theirs, ("SELECT", 257), *(("SET", f"x{i}\n", 1) for i in range(40)), ("CONFIG", "RESETSTAT"))
+    fill(theirs, ("SELECT", 257), *(("SET", f"x{i}\n", 1) for i in range(40)))
 
-    done = copy(redis.url, "--json", *(["--dry-run"] if dry_run else []))
+    stopped = copy(redis.url)
+    assert (stopped.code, ours("DBSIZE")) == (3, 0) and "left out 'huge'" in stopped.err, stopped
+    fill(theirs, ("CONFIG", "RESETSTAT"))
+
+    done = copy(redis.url, "--json", "--dry-run" if dry_run else "--allow-incomplete")
 
     assert done.code == 3, done
     assert done.json()["imported"] == 1
@@ -274,8 +278,8 @@ def test_a_terminal_sees_progress(start_redis, copy):
         (b"*9223372036854775807\r\n", 3, "does not come from Redis"),
         (b"$1\r\nabc\r\n", 3, "does not come from Redis"),
         (b"$999999999999\r\nabc", 4, "closed the connection"),
-        (b"-ERR no\r\n:5\r\n-ERR DB index is out of range\r\n", 4, "Start again"),
-        (b"-ERR no\r\n-LOADING \x1b[2J\r\n", 4, r"LOADING \x1b[2J"),
+        (b"-ERR no\r\n-ERR unknown command\r\n:5\r\n-ERR DB index is out of range\r\n", 4, "closed the connection"),
+        (b"-ERR no\r\n-ERR unknown command\r\n-LOADING \x1b[2J\r\n", 4, r"LOADING \x1b[2J"),
     ],
 )
 def test_a_source_that_misbehaves_ends_the_import(copy, answer, code, said):

@@ -66,7 +66,7 @@ def test_one_member_that_is_too_large_leaves_the_whole_key_out(
     fill(theirs, "q", "list", 5000)
     theirs("RPUSH", "q", b"v" * 70_000)
     target = start_server(*OPTIONS)
-    done = copy(redis.url, target)
+    done = copy(redis.url, target, "--allow-incomplete")
     assert (done.code, done.json()["left_out_keys"]) == (3, [{"key": "q", "database": 0, "reason": "too large"}]), done
     with RespConnection(target.redis_address) as ours:
         assert ours("DBSIZE") == 0
@@ -90,8 +90,8 @@ def test_a_list_that_changes_is_read_again_or_named(
             completed.extend([uploads[upload[1]]] if b"&last" in head else [])
             if next(rotations, None) is not None:
                 theirs("LMOVE", "q", "q", "LEFT", "RIGHT")
-        body = b'{"value_max_bytes":65536,"scopes":[{}]}'
-        return b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%b" % (len(body), body)
+        body = b'{"value_max_bytes":65536,"scopes":[{"prefix":"","permissions":["write"]}]}'
+        return b"HTTP/1.1 200 OK\r\nArmazem-Version: 1\r\nContent-Length: %d\r\n\r\n%b" % (len(body), body)
 
     done = copy(redis.url, fake_server(answer), *flags)
 

@@ -70,11 +70,11 @@ def test_a_dump_with_types_is_refused_as_a_whole(folder: Folder, dump: str) -> N
 
 
 @pytest.mark.parametrize("dump", POSSIBLE_DUMPS)
-def test_what_may_be_a_dump_gets_one_warning(folder: Folder, dump: str) -> None:
+def test_what_may_be_a_dump_needs_a_flag(folder: Folder, dump: str) -> None:
     for arguments in ["--dry-run"], []:
         done = folder.take(POSSIBLE_DUMPS[dump], *arguments)
-        assert done.code == 0 and done.err.count("may be a dump of Redis") == 1 and FROM_SERVER in done.err, done
-    assert folder.values()
+        assert done.code == 6 and ("--format json" if dump.startswith("object") else "--allow-incomplete") in done.err
+    assert folder.values() == {}
 
 
 @pytest.mark.slow
@@ -82,42 +82,41 @@ def test_what_only_looks_like_one_is_imported(folder: Folder) -> None:
     for text in (
         lines(STRING),
         lines(*[{"key": "a", "value": "x", "type": "colour", "db": "shop"}] * 2),
-        '{"b": {"type": "list", "value": 1, "label": "x"}}',
         "key,value,type\nc,x,string\n",
-        "set up,x\nset down,x\n",
+        "key,value\nset up,x\nset down,x\n",
     ):
-        done = folder.take(text)
+        done = folder.take(text, "--allow-incomplete")
         assert done.code == 0 and "dump of Redis" not in done.err, done
     assert folder.take(DUMPS["object"], "--format", "json").code == 0
-    assert folder.values().keys() == {"s", "a", "b", "c", "set up", "set down", "h"}
+    assert folder.values().keys() == {"s", "a", "c", "set up", "set down", "h"}
 
 
-# Release 0.2.0 imports each of these. A case has the file, its name, the options, and what arrives.
+# A case has the file, its name, the options, and what arrives.
 LOOKALIKES: dict[str, tuple[str, str, list[str], dict[str, str]]] = {
     "table-of-settings": ('key,type,value\na,list,"x,y"\nb,hash,9f86\n', "file", [], {"a": "x,y", "b": "9f86"}),
     "lines-of-settings": (lines(*[{"key": "a", "type": "set", "value": "x y"}] * 2), "file", [], {"a": "x y"}),
     "object-of-settings": (
         '{"a":{"type":"string","value":"x"},"b":{"type":"number","value":3}}',
         "file",
-        [],
+        ["--format", "json"],
         {"a": '{"type":"string","value":"x"}', "b": '{"type":"number","value":3}'},
     ),
     "a-setting-before": (
         '{"n":1,"a":{"type":"zset","value":2}}',
         "file",
-        [],
+        ["--format", "json"],
         {"n": "1", "a": '{"type":"zset","value":2}'},
     ),
     "a-setting-after": (
         '{"a":{"type":"string","value":"x","db":0},"n":1}',
         "file",
-        [],
+        ["--format", "json"],
         {"a": '{"type":"string","value":"x","db":0}', "n": "1"},
     ),
     "database-0-with-two-digits": ("key,value,type,db\nhost,x,string,00\n", "file", [], {"host": "x"}),
     "decibels": ("key,value,dB\na,x,60\n", "file", [], {"a": "x"}),
-    "capitals-in-a-named-table": ("SET A,1\nDEL MAR,2\n", "file.csv", [], {"SET A": "1", "DEL MAR": "2"}),
-    "capitals-with-a-format": ("SELECT 1,x\n", "file", ["--format", "csv"], {"SELECT 1": "x"}),
+    "capitals-in-a-table": ("key,value\nSET A,1\nDEL MAR,2\n", "file.csv", [], {"SET A": "1", "DEL MAR": "2"}),
+    "capitals-with-a-format": ("key,value\nSELECT 1,x\n", "file", ["--format", "csv"], {"SELECT 1": "x"}),
 }
 
 
@@ -125,7 +124,7 @@ LOOKALIKES: dict[str, tuple[str, str, list[str], dict[str, str]]] = {
 @pytest.mark.parametrize("case", LOOKALIKES)
 def test_a_word_of_redis_alone_makes_no_dump(folder: Folder, case: str) -> None:
     text, name, options, expected = LOOKALIKES[case]
-    done = folder.take(text, *options, name=name)
+    done = folder.take(text, "--allow-incomplete", *options, name=name)
     assert done.code == 0, done
     assert folder.values() == expected
 

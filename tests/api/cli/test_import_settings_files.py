@@ -29,6 +29,6 @@ FILES = {
 def test_settings_with_types_are_imported(server: Server, key: str, tmp_path: Path, case: str) -> None:
     folder = Folder(server, f"{key}/", tmp_path)
     text, expected = FILES[case]
-    done = folder.take(text)
+    done = folder.take(text, *(["--format", "json"] if case.startswith("object") else ["--allow-incomplete"]))
     assert done.code == 0, done
     assert folder.values() == expected

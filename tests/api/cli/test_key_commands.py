@@ -98,7 +98,6 @@ def test_the_version_is_what_conditions_take(ask, key):
     refused = ask("put", key, "3", "--if-match", first)
     assert refused.code == 5 and b"412 precondition-failed" in refused.err and second.encode() in refused.err
     assert ask("put", key, "3", "--create-only").code == 5
-    assert ask("put", key, "3", "--if-none-match", "*").code == 5
     assert ask("delete", key, "--if-match", first).code == 5
     assert ask("delete", key, "--if-match", f'"{second}"').code == 0
     assert ask("put", key, "4", "--create-only").code == 0
@@ -118,8 +117,9 @@ def test_touch_and_add(ask, key):
     version = ask("touch", key, "--ttl", "1h").out.decode().strip()
     entry = json.loads(ask("get", key, "--json").out)
     assert entry["version"] == version and "expires_at" in entry and entry["value"] == -42
-    assert ask("touch", key, "--if-match", version).code == 0
-    assert ask("touch", key, "--if-match", version).code == 5
+    assert ask("touch", key, "--ttl", "none", "--if-match", version).code == 0
+    assert "expires_at" not in json.loads(ask("get", key, "--json").out)
+    assert ask("touch", key, "--ttl", "none", "--if-match", version).code == 5
     assert json.loads(ask("add", key, "2", "--json").out)["value"] == -40
     ask("put", key, "text")
     refused = ask("add", key)
@@ -178,7 +178,7 @@ def test_a_problem_as_json(ask, key, run):
     (["put", "k", "v", "--file", "f"], "--file"),
     (["put", "k", "v", "--content-type", "a\r\nb: c"], "control"),
     (["put", "k", "v", "--if-match", "x", "--create-only"], "--create-only"),
-    (["put", "k", "v", "--if-none-match", "x"], "--if-none-match"),
+    (["touch", "k"], "--ttl"),
     (["get", "k", "--url", "ftp://x"], "http://HOST:PORT or https://HOST:PORT"),
     (["get", "k", "--timeout", "soon"], "'soon' is not a time"),
     (["delete", "k", "--nonsense"], "--nonsense"),

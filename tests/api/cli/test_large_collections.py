@@ -167,7 +167,7 @@ def test_only_an_administrator_restores_a_version(start_server: Start, list_line
 @pytest.mark.parametrize(
     ("change", "flags", "counted"),
     [
-        ({"version": "7fffffff-ffff-7001-8abc-0123456789ab"}, (), "failed"),
+        ({"version": "7fffffff-ffff-7001-8abc-0123456789ab"}, ("--allow-incomplete",), "failed"),
         ({"expires_at": "2020-01-01T00:00:00Z"}, (), "imported"),
         ({"expires_at": "2020-01-01T00:00:00Z"}, ("--as-new",), "expired"),
     ],
@@ -204,7 +204,7 @@ def test_an_interrupted_import_leaves_no_key_and_no_pages(
 ) -> None:
     data = tmp_path / "data"
     server = start_server(*OPTIONS, data=data)
-    assert command("import", server, given="".join(list_lines[:2])).code == 6
+    assert command("import", server, "--allow-incomplete", given="".join(list_lines[:2])).code == 3
     assert output("list", server) == ""
     assert page_counts(doctor("--data", data))[0] == 1
     server.kill()
@@ -291,7 +291,7 @@ def test_a_busy_list_that_needs_several_snapshots_is_whole_or_an_error(start_ser
     assert is_rotation(json.loads(output("get", server, "q")))
 
 
-# ---- A server that gives up a collection, or knows no parts.
+# ---- A server that gives up a collection.
 
 
 def part_line(number: int, element: bytes, **more: object) -> str:
@@ -301,7 +301,7 @@ def part_line(number: int, element: bytes, **more: object) -> str:
 
 
 def http_answer(body: str, status: int = 200) -> bytes:
-    return f"HTTP/1.1 {status} Status\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode()
+    return f"HTTP/1.1 {status} Status\r\nArmazem-Source: store\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode()
 
 
 def problem(name: str) -> str:
@@ -328,7 +328,7 @@ def test_an_export_goes_on_without_a_collection_that_keeps_changing(fake_server:
 
 def test_an_import_asks_again_for_the_limit(fake_server: Any) -> None:
     access = {"value_max_bytes": 4, "scopes": [{"prefix": "", "permissions": ["write", "admin"]}]}
-    answers = [http_answer(problem("overloaded"), 503), http_answer(json.dumps(access))]
+    answers = 2 * [http_answer(problem("overloaded"), 503), http_answer(json.dumps(access))]  # for check and import
 
     def answer(request: bytes) -> bytes:
         if request.startswith(b"GET /access"):
@@ -344,10 +344,3 @@ def test_get_prints_nothing_of_a_collection_that_keeps_changing(fake_server: Any
     too_large = http_answer(problem("collection-too-large"), 409)
     done = command("get", fake_server(lambda request: too_large if b"?raw" in request else GIVEN_UP), "q")
     assert (done.code, done.out, "it has changed" in done.err) == (4, "", True), done
-
-
-def test_a_server_without_parts_can_be_exported(fake_server: Any) -> None:
-    line = '{"key":"k","value_base64":""}\n'
-    refusal = http_answer(problem("query-invalid"), 400)
-    old = fake_server(lambda request: http_answer(line + END) if b"values=base64" in request else refusal)
-    assert output("export", old) == line + END

@@ -1,7 +1,6 @@
 """armazem lock."""
 
 import contextlib
-import json
 import os
 import pty
 import select
@@ -207,11 +206,3 @@ def test_the_command_and_then_the_caller_can_read_the_terminal(server, key):
             shell.kill()
             os.close(ours)
             os.close(theirs)
-
-
-def test_a_server_of_release_0_2(run, fake_server):
-    problem = {"type": "urn:armazem:problem:body-invalid", "detail": 'only "operations" is understood here, once'}
-    body = json.dumps(problem)
-    old = fake_server(f"HTTP/1.1 400 Bad Request\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
-    done = run("lock", "--url", url_of(old), "k", "--", "echo", "ran")
-    assert (done.code, done.out) == (3, "") and "too old" in done.err

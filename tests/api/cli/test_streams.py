@@ -41,7 +41,7 @@ def test_a_list_goes_on_where_a_server_stopped(fake_server, run):
         line = b'{"key":"b","version":"v"}\n{"end":true,"entries":1}\n'
         if b"after=" not in request:
             line = b'{"key":"a","version":"v"}\n{"end":true,"entries":1,"next":"CURSOR"}\n'
-        return b"HTTP/1.1 200 OK\r\nContent-Type: application/x-ndjson\r\nContent-Length: %d\r\n\r\n%s" % (len(line), line)
+        return b"HTTP/1.1 200 OK\r\nArmazem-Source: store\r\nContent-Type: application/x-ndjson\r\nContent-Length: %d\r\n\r\n%s" % (len(line), line)
 
     done = run("list", "--url", url_of(fake_server(answer)))
     assert done.code == 0 and done.out == "a\nb\n", done
@@ -50,7 +50,7 @@ def test_a_list_goes_on_where_a_server_stopped(fake_server, run):
 def test_errors_of_lists(ask, fake_server, begin, run):
     nobody = run("list", "--url", "http://127.0.0.1:1")
     assert nobody.code == 4 and "127.0.0.1:1" in nobody.err
-    cut = fake_server(b"HTTP/1.1 200 OK\r\nContent-Type: application/x-ndjson\r\nTransfer-Encoding: chunked\r\n\r\n"
+    cut = fake_server(b"HTTP/1.1 200 OK\r\nArmazem-Source: store\r\nContent-Type: application/x-ndjson\r\nTransfer-Encoding: chunked\r\n\r\n"
                       b"1b\r\n{\"key\":\"a\",\"version\":\"v\"}\n\n\r\n0\r\n\r\n")
     done = run("list", "--url", url_of(cut))
     assert done.code in (3, 4) and done.err, done

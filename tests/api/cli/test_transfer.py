@@ -140,10 +140,11 @@ def test_an_export_that_was_cut_is_not_imported(two, make_client, tmp_path):
         for suffix, packed in ("", data), (".gz", gzip.compress(data)):
             (tmp_path / f"x{suffix}").write_bytes(packed)
             done = transfer("import", new, "--from", tmp_path / f"x{suffix}")
-            assert done.code == 6 and "complete export" in done.err and "--allow-incomplete" in done.err, (name, done)
+            why = "is empty" if name == "empty" else "complete export"
+            assert done.code == 6 and why in done.err and "--allow-incomplete" in done.err, (name, done)
             assert b'"entries":0}' in all_of(new), "nothing was imported"
             dry = transfer("import", new, "--from", tmp_path / f"x{suffix}", "--dry-run")
-            assert dry.code == 6 and "complete export" in dry.err, (name, dry)
+            assert dry.code == 6 and why in dry.err, (name, dry)
     (tmp_path / "x").write_bytes(b"".join(lines[:50]))
     told = transfer("import", new, "--from", tmp_path / "x", "--allow-incomplete")
     assert told.code == 0 and "50 keys" in told.err, told
@@ -151,7 +152,6 @@ def test_an_export_that_was_cut_is_not_imported(two, make_client, tmp_path):
 
 @pytest.mark.slow
 def test_an_export_that_is_cut_in_a_pipe(two, make_client):
-    """Its lines are imported as they come; only the end shows that some are missing."""
     old, new = two
     fill(make_client(old), 100)
     lines = all_of(old).splitlines(keepends=True)
@@ -160,7 +160,7 @@ def test_an_export_that_is_cut_in_a_pipe(two, make_client):
         return finish(start("import", "--url", url_of(new), *args, stdin=subprocess.PIPE, text=False), data)
 
     done = piped(b"".join(lines[:50]))
-    assert done.code == 6 and b"complete export" in done.err and b"50 keys" in done.err, done
+    assert done.code == 6 and b"complete export" in done.err and b'"entries":0}' in all_of(new), done
     assert piped(b"".join(lines[:50]), "--allow-incomplete").code == 0
     assert piped(b"".join(lines)).code == 0
     assert piped(b"".join(lines) * 2).code == 0, "one export after the other"
@@ -261,7 +261,7 @@ def test_lines_that_are_none(two, tmp_path, make_client):
     dry = transfer("import", two[0], "--from", file, "--dry-run")
     assert dry.code == 3 and "line 2" in dry.err and "line 3" in dry.err
     assert make_client(two[0]).get("a").status == 404
-    done = transfer("import", two[0], "--from", file, "--json")
+    done = transfer("import", two[0], "--from", file, "--json", "--allow-incomplete")
     assert done.json() == {"imported": 2, "superseded": 0, "expired": 0, "failed": 3}
     assert done.code == 3 and all(f"line {number}" in done.err for number in (2, 3, 4)) and "3 lines" in done.err, done
     client = make_client(two[0])
@@ -290,6 +290,8 @@ def test_keys_that_are_never_stored_end_an_import(fake_server, tmp_path):
     sent = []
 
     def answer(request):
+        if request.startswith(b"GET /access"):
+            return answer_of([])
         operations = json.loads(request.partition(b"\r\n\r\n")[2])["operations"]
         sent.append([operation["key"] for operation in operations])
         stuck = len(sent) <= patience
@@ -331,7 +333,7 @@ def test_a_line_with_zero_bytes_is_refused(two, make_client, tmp_path):
     for length in range(512, 516):
         at = whole.index(b'{"key":"long"') + 10_000 - length
         (tmp_path / "x").write_bytes(whole[:at] + bytes(length) + whole[at + length:])
-        done = transfer("import", new, "--from", tmp_path / "x")
+        done = transfer("import", new, "--from", tmp_path / "x", "--allow-incomplete")
         assert make_client(new).get_raw("long").status == 404, "a part of the value was imported"
         assert done.code != 0 and "line 7: " in done.err, done
     assert make_client(new).get_raw("text").body == VALUES["text"][0]

@@ -41,7 +41,7 @@ KUBERNETES = {
 }
 
 
-@pytest.mark.parametrize("command", [["delete"], ["put", "mine"], ["touch"]])
+@pytest.mark.parametrize("command", [["delete"], ["put", "mine"], ["touch", "--ttl", "1h"]])
 @pytest.mark.parametrize("empty", [["--if-match", ""], ["--if-match=", "--json"]])
 def test_an_empty_version_takes_no_lock_away(ask: Any, key: str, command: list[str], empty: list[str]) -> None:
     version = ask("put", key, "theirs").out.decode().strip()
@@ -111,7 +111,7 @@ def test_variables_of_the_platform(start_server: Any, ask: Any, key: str) -> Non
 
 
 def test_below_a_path(run: Any, fake_server: Any) -> None:
-    proxy = fake_server(b"HTTP/1.1 200 OK\r\nContent-Length: 1\r\n\r\nv")
+    proxy = fake_server(b"HTTP/1.1 200 OK\r\nArmazem-Source: store\r\nContent-Length: 1\r\n\r\nv")
     for path in "/kv", "/kv/":
         assert run("get", "a/b", "--url", url_of(proxy) + path).out == "v"
         assert proxy.requests[-1].startswith(b"GET /kv/store/a/b?raw ")
@@ -120,10 +120,10 @@ def test_below_a_path(run: Any, fake_server: Any) -> None:
 
 
 def test_behind_a_proxy_that_compresses(run: Any, fake_server: Any, ask: Any, key: str) -> None:
-    proxy = fake_server(b'HTTP/1.1 200 OK\r\nETag: W/"%s-gzip"\r\nContent-Length: 1\r\n\r\nv' % VERSION.encode())
+    proxy = fake_server(b'HTTP/1.1 200 OK\r\nArmazem-Source: store\r\nETag: W/"%s-gzip"\r\nContent-Length: 1\r\n\r\nv' % VERSION.encode())
     assert run("get", "k", "--json", "--url", url_of(proxy)).json()["version"] == VERSION
     assert b"\r\nAccept-Encoding: identity\r\n" in proxy.requests[-1]
-    stubborn = fake_server(b"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nContent-Length: 1\r\n\r\nv")
+    stubborn = fake_server(b"HTTP/1.1 200 OK\r\nArmazem-Source: store\r\nContent-Encoding: gzip\r\nContent-Length: 1\r\n\r\nv")
     done = run("get", "k", "--url", url_of(stubborn))
     assert done.code == 4 and "compressed" in done.err and not done.out, done
     weak = b'W/"%s"' % ask("put", key, "1").out.strip()
@@ -151,7 +151,7 @@ def test_a_dash_as_the_value(ask: Any, key: str) -> None:
 
 @pytest.mark.parametrize("typed, seconds", [("3600", b"3600"), ("1h30m", b"5400")])
 def test_times_to_live(run: Any, fake_server: Any, typed: str, seconds: bytes) -> None:
-    fake = fake_server(b"HTTP/1.1 201 Created\r\nContent-Length: 0\r\n\r\n")
+    fake = fake_server(b"HTTP/1.1 201 Created\r\nArmazem-Source: store\r\nContent-Length: 0\r\n\r\n")
     assert run("put", "k", "v", "--ttl", typed, "--url", url_of(fake)).code == 0
     assert b"\r\nArmazem-TTL: %s\r\n" % seconds in fake.requests[-1]
 
