@@ -4,6 +4,7 @@ import { MEMBERS_MAX, membersOf, shapeOf } from './collection.js';
 import { events } from './events.js';
 import { SEPARATORS, foldersBelow } from './folders.js';
 import { claim, mayHold, release } from './turns.js';
+import { t } from './words.js';
 
 const SHOWN_MAX = 64 * 1024; // bytes of a value that are shown; the rest is there to download
 const PAGE = 1000; // keys of a request
@@ -53,12 +54,22 @@ function setClock(date) {
 const promptly = () => ({ signal: AbortSignal.timeout(STATUS_MS) });
 const inTimeFor = (bytes = 0) => ({ signal: AbortSignal.timeout(ANSWER_MS + Math.ceil(bytes / BYTES_PER_MS_MIN)) });
 
+/** A proxy can answer 200 with a page of its own. A stored value can be any page, too, but it has a header of ours. */
+const isFromServer = ({ headers, url }) => headers.has('Armazem-Source')
+  || (!url.endsWith('?raw') && /^(application\/json|text\/event-stream)\b/.test(headers.get('Content-Type') ?? ''));
+
+/** The console never asks for a 202, and it is no success. */
+const notApplied = () => new TypeError('The write is queued, but not applied yet.');
+
 async function ask(method, path, { headers = {}, ...options } = {}) {
   const all = { 'Cache-Control': 'no-cache', ...authorization(), ...headers };
-  const request = { method, headers: all, cache: 'no-store', ...inTimeFor(options.body?.length), ...options };
+  const request = { method, headers: all, cache: 'no-store', redirect: 'manual', ...inTimeFor(options.body?.length), ...options };
   const response = await fetch(located(path), request);
   setClock(response.headers.get('Date'));
+  if (response.ok && !isFromServer(response)) throw new TypeError('The answer does not come from Armazém.');
+  if (response.status === 202) throw notApplied();
   if (response.ok) return response;
+  if (response.type === 'opaqueredirect') throw new TypeError('The answer is a redirect.');
   if (response.status === 401) document.dispatchEvent(new Event('unauthenticated'));
   throw new Refused(response.status, await response.json().catch(() => ({})));
 }
@@ -262,7 +273,7 @@ async function readCollection({ key, count: known }, all) {
   if (isLarge && !(entry.count > MEMBERS_MAX)) return readCollection(entry, all);
   const whole = 'value_base64' in first;
   const members = 'value' in first && entry.count <= MEMBERS_MAX ? membersOf(first.value, shape) : null;
-  return { ...entry, bytes: fromBase64(first.value_base64 ?? ''), whole, members };
+  return { ...entry, bytes: fromBase64(first.value_base64 ?? ''), whole, members, json: first.value };
 }
 
 /** One page of a collection: {members, count, next}. `after` is '' for the first. */
@@ -293,12 +304,12 @@ export async function write(key, bytes, { type, expires = null, version, id = ne
  * then with `expires`. False if the condition does not hold.
  * @param {string} key
  * @param {unknown} value
- * @param {{version: string | null, expires?: number | null, id: string}} how
+ * @param {{version: string | null, expires?: number | null}} how
  */
-export async function replaceHash(key, value, { version, expires = null, id }) {
+export async function replaceHash(key, value, { version, expires = null }) {
   const how = version ? { if_match: version, keep_ttl: true }
     : { if_none_match: '*', ...(expires && { expires_at: new Date(expires).toISOString() }) };
-  const [result] = await batch([{ op: 'put', key, type: 'hash', value, ...how }], id, 412);
+  const [result] = await batch([{ op: 'put', key, type: 'hash', value, ...how }], newId(), 412);
   return !result.problem;
 }
 
@@ -315,10 +326,19 @@ export async function removeEach(entries) {
   };
 }
 
-/** Changes when a key expires, without its value. */
+/** Changes when this version of a key expires, without its value. False if the key has another version. */
 export async function touch(entry, expires) {
   const when = expires ? { expires_at: new Date(expires).toISOString() } : {};
-  return batch([{ op: 'touch', key: entry.key, if_match: entry.version, ...when }]);
+  const [result] = await batch([{ op: 'touch', key: entry.key, if_match: entry.version, ...when }], newId(), 412);
+  return !result.problem;
+}
+
+const ATTEMPTS_MAX = 50;
+
+/** Repeats a read and its conditional write while `attempt` returns false, because another client wrote between them. */
+export async function untilUndisturbed(attempt) {
+  for (let attempts = 0; attempts < ATTEMPTS_MAX; attempts += 1) if (await attempt()) return;
+  throw new Refused(412, { title: t('This key changes too often'), detail: t('Nothing was saved. Use a Redis client.') });
 }
 
 /** The results of some operations; throws the first problem that has another status than the expected one. */
@@ -327,6 +347,7 @@ async function batch(operations, id = newId(), expected = 404) {
   const { results } = await json('POST', '/batch', { headers, body: JSON.stringify({ operations }) });
   const failed = results.find((one) => one.problem && one.status !== expected);
   if (failed) throw new Refused(failed.status, failed.problem);
+  if (results.some(({ status }) => status === 202)) throw notApplied();
   return results;
 }
 
@@ -375,7 +396,7 @@ export function watch(prefix, { onchange, onreset, onstate }) {
 
   async function follow(again, settle) {
     const headers = last ? { 'Last-Event-ID': last } : {};
-    const path = `/watch?${query({ prefix, keys_only: true, expiries: true })}`;
+    const path = `/watch?${query({ prefix, keys_only: true })}`;
     after(STATUS_MS, abort);
     const response = await ask('GET', path, { headers, signal: connection.signal });
     const holds = mayHold();

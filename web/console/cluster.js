@@ -17,6 +17,8 @@ const count = (value) => [number(value), ''];
 const perSecond = (value) => [number(value, value > 0 && value < 9.95 ? 1 : 0), '/s'];
 const percent = (ratio) => [number(ratio * 100), '%'];
 const upFor = (seconds) => spanOf(seconds * SECOND);
+// Without an answer of the server, nothing is known to be healthy.
+const looks = (state) => (session.connected && state === 'healthy' ? 'good' : 'lost');
 const figure = (value, unit) => (value == null ? el('span.none', '–') : measure(unit(value)));
 
 export function clusterPage(main) {
@@ -95,9 +97,9 @@ const drawPicture = (shape, nodes) =>
 function drawTier({ tier, name = TIERS[tier], software, processes, state, place, ...more }) {
   const up = processes.filter((each) => each.state === 'healthy').length;
   const unwell = up < processes.length || (state ?? 'healthy') !== 'healthy';
-  const count = processes.length > 1 && t('{up} of {all}', { up, all: processes.length });
+  const count = session.connected && processes.length > 1 && t('{up} of {all}', { up, all: processes.length });
   const well = tier === 'store' ? 'accepts writes' : 'responds';
-  const alone = () => drawRow([state], place ?? t(state === 'healthy' ? well : 'no response'));
+  const alone = () => drawRow([state], place ?? t(looks(state) === 'good' ? well : 'no response'));
   const connections = processes.reduce((sum, each) => sum + (each.connections ?? 0), 0) || null;
   const facts = factsOf({ connections, ...more });
   return el(`article.tier.at-${tier}`, { 'data-state': unwell ? 'warn' : 'good' },
@@ -117,8 +119,8 @@ const rowsOf = (processes) => processes.filter(({ role, of }) => role !== 'repli
 });
 
 const drawRow = (states, name, right = '') =>
-  el('li', { 'data-state': states[0] === 'healthy' ? 'good' : 'lost' },
-    states.map((state) => mark(state === 'healthy' ? 'good' : 'lost')),
+  el('li', { 'data-state': looks(states[0]) },
+    states.map((state) => mark(looks(state))),
     el('span.name', { title: name }, name), el('span.figure', right));
 
 const factsOf = ({
@@ -174,15 +176,16 @@ function drawProcesses({ tiers }, one) {
   const all = tiers.flatMap((tier) => tier.processes.map((each) => ({ ...each, software: tier.software })));
   const lostFirst = all.toSorted((a, b) => (b.state === 'unavailable') - (a.state === 'unavailable'));
   return drawTable('processes', ['Process', 'State', 'Rate', 'p99', 'CPU', 'Memory', 'Up for', 'Address'],
-    lostFirst.map((each) => el('tr', { 'data-state': each.state === 'healthy' ? 'good' : 'lost' },
+    lostFirst.map((each) => el('tr', { 'data-state': looks(each.state) },
       el('th', { scope: 'row' }, each.name, el('small', each.software ?? '')),
-      el('td', mark(each.state === 'healthy' ? 'good' : 'lost'), stateOf(each)),
+      el('td', mark(looks(each.state)), stateOf(each)),
       el('td', figure(each.requests_per_second, perSecond)), el('td', figure(each.p99_seconds, tookOf)),
       el('td', figure(each.cpu_ratio, percent)), el('td', figure(each.memory_bytes, sizeOf)),
       el('td', figure(each.uptime_seconds, upFor)), el('td.code', each.address))));
 }
 
 function stateOf({ state, role, since }) {
+  if (!session.connected) return t('unknown');
   if (state === 'not-ready') return t('not ready');
   if (state === 'healthy') return t(ROLES.includes(role) ? role : 'healthy');
   return since ? t('no response for {time}', { time: flat(spanOf(now() - Date.parse(since))) }) : t('no response');

@@ -54,7 +54,8 @@ export const pairsOf = (/** @type {Member[]} */ fields) =>
 export const idOf = (/** @type {Uint8Array} */ bytes) => bytes.join();
 
 /**
- * Their fields, with what I have added, changed and removed since `base`.
+ * Returns their fields with what I have added, changed and removed since `base`, and the fields that both of us have
+ * changed in different ways. A field that one of us has removed has no value there.
  * @param {Member[]} base
  * @param {Member[]} mine
  * @param {Member[]} theirs
@@ -62,12 +63,16 @@ export const idOf = (/** @type {Uint8Array} */ bytes) => bytes.join();
 export function merge(base, mine, theirs) {
   const byName = (/** @type {Member[]} */ fields) => new Map(fields.map((field) => [idOf(field.name), field]));
   const [before, after, merged] = [byName(base), byName(mine), byName(theirs)];
-  for (const name of before.keys()) if (!after.has(name)) merged.delete(name);
-  for (const [name, field] of after) {
-    const old = before.get(name);
-    if (!old || compareBytes(old.value, field.value) !== 0) merged.set(name, field);
+  /** @type {(a?: Member, b?: Member) => boolean} */
+  const same = (a, b) => (a && b ? compareBytes(a.value, b.value) === 0 : a === b);
+  const conflicts = [];
+  for (const [id, { name }] of new Map([...before, ...after])) {
+    const [old, own, stored] = [before.get(id), after.get(id), merged.get(id)];
+    if (same(old, own)) continue;
+    if (!same(old, stored) && !same(own, stored)) conflicts.push({ name, theirs: stored?.value, mine: own?.value });
+    if (own) merged.set(id, own); else merged.delete(id);
   }
-  return [...merged.values()];
+  return { fields: [...merged.values()], conflicts };
 }
 
 /** The text that a text field would give back unchanged; null for other bytes. */

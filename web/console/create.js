@@ -9,8 +9,13 @@ import { rich, t } from './words.js';
 const TYPES = [['application/json', 'JSON'], ['text/plain; charset=utf-8', 'Text']];
 const START = '{\n  \n}';
 
+const KEY_BYTES_MAX = 1024;
+
 /** An API key that may only write learns from the write whether the key exists. */
-const found = (key) => (can('read', key) ? api.find(key) : null);
+async function found(key) {
+  if (new TextEncoder().encode(key).length <= KEY_BYTES_MAX) return can('read', key) ? api.find(key) : null;
+  throw new api.Refused(400, { title: t('The key is too long'), detail: t('A key has at most 1,024 bytes.') });
+}
 
 export function createView(pane) {
   const { prefix } = pane.page.place;

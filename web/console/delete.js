@@ -1,7 +1,7 @@
 // Dialogs that change a key without its value: delete it, change when it expires.
 import * as api from './api.js';
-import { ask, button, el, keyText, say } from './elements.js';
-import { LIVES } from './edit.js';
+import { ask, button, el, keyText, note, say } from './elements.js';
+import { LIVES, expiryText } from './edit.js';
 import { flat, spanOf } from './format.js';
 import { extentOf } from './members.js';
 import { t } from './words.js';
@@ -34,14 +34,20 @@ export function deleteKey(pane, value) {
 }
 
 export function changeExpiry(pane, value) {
-  const set = async (expires) => {
-    try {
-      await api.touch(value, expires);
-      await pane.open(value.key);
-    } catch (failure) {
-      pane.trouble(failure);
+  /** Others may write the value meanwhile, but not another expiry. */
+  async function tryToSet(expires) {
+    const stored = await api.find(value.key);
+    const isAsSeen = stored?.expires === value.expires;
+    if (isAsSeen && !await api.touch(stored, expires)) return false;
+    await pane.open(value.key);
+    if (stored && !isAsSeen) {
+      pane.remark(note('warn', 'alert', t('Someone else changed when this key expires'),
+        t('It now expires {when}. Your choice is not saved.', { when: expiryText(stored.expires) })));
     }
-  };
+    return true;
+  }
+
+  const set = (expires) => api.untilUndisturbed(() => tryToSet(expires)).catch(pane.trouble);
   const option = (text, span) => el('button', { onclick: () => set(span && api.now() + span) }, text);
   return ask(t('When should this key expire?'), (close) => el('form', { method: 'dialog' },
     el('h2', t('When should this key expire?')),

@@ -1,9 +1,12 @@
 // Changes a text value, and compares it with what others stored meanwhile.
 import * as api from './api.js';
+import { shapeOf } from './collection.js';
+import { conflictView, whatHappened } from './conflict.js';
 import { button, el, keyTitle, mark, note, present, say } from './elements.js';
-import { DAY, HOUR, clock, flat, spanOf } from './format.js';
+import { DAY, HOUR, flat, spanOf } from './format.js';
 import { jsonFault } from './json.js';
-import { inUtf8, isJson, legible, paint, shortType, storable, textOf } from './look.js';
+import { hexLines, inUtf8, isJson, legible, paint, shortType, storable, textOf } from './look.js';
+import { extentOf, membersTable } from './members.js';
 import { session } from './session.js';
 import { t } from './words.js';
 
@@ -49,9 +52,11 @@ export function editor(text, type, oncheck) {
   const plain = { spellcheck: 'false', autocapitalize: 'off', wrap: 'off' };
   const field = el('textarea.code', { ...plain, 'aria-label': t('Value') });
   const verdict = el('p.verdict', { role: 'status' });
+  const wayOut = el('p.way-out', t('Tab indents. To leave the editor, press Escape and then Tab.'));
   const gutter = el('div.gutter', { 'aria-hidden': 'true' }, wrong, numbers);
-  const made = { node: el('div.editor', el('div.field', gutter, field), verdict), field, type, check };
+  const made = { node: el('div.editor', el('div.field', gutter, field), verdict, wayOut), field, type, check };
   let numbered = 0;
+  let escaped = false; // The last key was Escape.
   field.value = text;
 
   function check() {
@@ -71,7 +76,9 @@ export function editor(text, type, oncheck) {
   field.oninput = check;
   field.onscroll = () => { gutter.scrollTop = field.scrollTop; };
   field.onkeydown = (event) => {
-    if (event.key !== 'Tab' || event.shiftKey || !field.value) return;
+    const leaves = escaped || event.shiftKey || !field.value;
+    escaped = event.key === 'Escape';
+    if (event.key !== 'Tab' || leaves) return;
     event.preventDefault();
     field.setRangeText('  ', field.selectionStart, field.selectionEnd, 'end');
     check();
@@ -80,10 +87,10 @@ export function editor(text, type, oncheck) {
 }
 
 export function editView(pane, value, original) {
-  const start = legible(original, value.type, pane.node, true);
   const life = lifeChoice(value.expires);
   let known = value; // the newest that was seen of the key
-  let unanswered = false; // a write may have been applied
+  let deleted = false; // a delete was seen after that
+  let unanswered = null; // the text of a write that may have been applied
   const id = api.newId(); // a repetition after a lost answer is the same write
   let base = value.version; // what the text is based on; null: the key does not exist
   let valid = true;
@@ -92,7 +99,9 @@ export function editView(pane, value, original) {
 
   const save = button('.main', t('Save'), store, { 'aria-keyshortcuts': 'Control+S' });
   const connection = () => { save.disabled = !valid || saving || !session.connected; };
-  const edit = editor(start, value.type, (isValid) => { valid = isValid; connection(); });
+  const oncheck = (isValid) => { valid = isValid; connection(); };
+  const edit = editor(legible(original, value.type, pane.node, true), value.type, oncheck);
+  const start = edit.field.value; // A text field has changed the line ends.
   const facts = el('div.facts.edit',
     el('div', el('span.term', t('Type')), el('span.row', shortType(value.type))),
     el('label', el('span.term', t('Expires')), life.node));
@@ -114,6 +123,8 @@ export function editView(pane, value, original) {
     if (saving || change.version <= (base ?? '') || !pane.shows(view)) return;
     outdated = true;
     if (!change.deleted) known = change;
+    ({ deleted } = change);
+    if (unanswered !== null && !deleted) return; // It may be our own write. Saving finds out.
     const next = change.deleted ? 'Saving creates it again.' : 'You can keep typing. Saving will show both versions.';
     pane.remark(note('warn', 'status', whatHappened(change.deleted ? null : change), t(next)));
   }
@@ -121,7 +132,7 @@ export function editView(pane, value, original) {
   async function store() {
     saving = true;
     connection();
-    const text = storable(edit.field.value, original, value.type);
+    const text = edit.field.value === start ? original : storable(edit.field.value, original, value.type);
     try {
       if (outdated || !await write(text)) await compareWithStored(text);
     } catch (failure) {
@@ -133,12 +144,13 @@ export function editView(pane, value, original) {
 
   /** False if the key has another version than the text is based on. */
   async function write(text) {
-    const { key, type } = value;
+    const { key } = value;
+    const [bytes, type] = text === original ? [value.bytes, value.type] : [encoder.encode(text), inUtf8(value.type)];
     try {
-      await api.write(key, encoder.encode(text), { type: inUtf8(type), expires: life.expires(), version: base, id });
+      await api.write(key, bytes, { type, expires: life.expires(), version: base, id });
     } catch (failure) {
       if (failure.status === 412) return false;
-      unanswered = true;
+      unanswered = text;
       throw failure;
     }
     say(t('Saved'));
@@ -149,8 +161,14 @@ export function editView(pane, value, original) {
   async function compareWithStored(text) {
     const entry = await api.find(value.key);
     const theirs = entry && await api.read(entry);
-    if (theirs && textOf(theirs) === text && (unanswered || !life.chosen())) { // our own write, or the same
+    const theirText = theirs && !shapeOf(theirs.type) ? textOf(theirs) : null;
+    if (theirText === text && theirs.whole && (unanswered !== null || !life.chosen())) { // our own write, or the same
       await pane.open(value.key);
+      return;
+    }
+    if (theirs?.whole && theirText !== null && theirText === unanswered) { // our own write, and more was typed since
+      [base, outdated, unanswered] = [theirs.version, false, null];
+      if (!await write(text)) await compareWithStored(text);
       return;
     }
     known = theirs ?? known;
@@ -160,12 +178,9 @@ export function editView(pane, value, original) {
       outdated = false;
       draw();
     };
-    const overwrite = () => {
-      keepEditing();
-      store();
-    };
-    const { key, type } = value;
-    conflictView(pane, { key, type, theirs, mine: text, expires: life.expires(), keepEditing, overwrite });
+    const title = whatHappened(theirs, deleted ? null : known.expires);
+    const nodes = [expiries(theirs, life.expires()), comparison(pane, value.type, theirs, theirText, text)];
+    conflictView(pane, { key: value.key, title, nodes, keepEditing, save: store });
   }
 
   function onkey(event) {
@@ -178,30 +193,24 @@ export function editView(pane, value, original) {
   edit.field.setSelectionRange(0, 0);
 }
 
-/** `theirs`: what is stored now; null if it was deleted. */
-const whatHappened = (theirs) => (theirs ? t('Someone else changed this key at {time}', { time: clock(theirs.written) })
-  : t('Someone else deleted this key'));
+const expiries = (theirs, expires) => (theirs?.expires || expires) && el('div.facts', el('dl',
+  theirs && el('div', el('dt', t('The stored value expires')), el('dd', expiryText(theirs.expires))),
+  el('div', el('dt', t('Yours will expire')), el('dd', expiryText(expires)))));
 
-/** Someone else was faster: shows both texts, and one chooses. */
-function conflictView(pane, { key, type, theirs, mine, expires, keepEditing, overwrite }) {
+/** Both texts, line by line. A stored value that is no text stands above one's own. */
+function comparison(pane, type, theirs, theirText, mine) {
   const linesOf = (text) => (text ? legible(text, type, pane.node, true).split('\n') : []);
-  const lines = compare(linesOf(theirs && textOf(theirs)), linesOf(mine));
+  const lines = compare(linesOf(theirText), linesOf(mine));
   const whose = { theirs: t('Stored now'), mine: t('Yours') };
   const row = ([from, line], i) =>
     el(`div.${from}`, el('span.whose', lines[i - 1]?.[0] !== from && whose[from]), paint(line));
-  pane.put({
-    dirty: () => true,
-    nodes: [
-      pane.head(keyTitle(key)),
-      note('warn', 'alert', whatHappened(theirs), t('Your text is not saved. Compare, then choose.')),
-      (theirs?.expires || expires) && el('div.facts', el('dl',
-        theirs && el('div', el('dt', t('The stored value expires')), el('dd', expiryText(theirs.expires))),
-        el('div', el('dt', t('Yours will expire')), el('dd', expiryText(expires))))),
-      el('div.body', el('div.compare', { tabindex: 0, role: 'group', 'aria-label': t('Value') }, lines.map(row))),
-      el('p.buttons.decide', button('', t('Discard mine'), () => pane.open(key)),
-        button('', t('Keep editing'), keepEditing), button('.main', t('Save mine'), overwrite)),
-    ],
-  });
+  const shape = theirs && shapeOf(theirs.type);
+  const about = theirs && { type: shape ?? shortType(theirs.type), size: flat(extentOf(theirs)) };
+  return el('div.body',
+    theirs && (!theirText || !theirs.whole) && el('p.cut', t('Stored now: {type}, {size}.', about), ' ',
+      !theirs.whole && t('It is too large to be shown whole.')),
+    theirs?.members ? membersTable(theirs.members, shape) : theirs && !shape && theirText === null && hexLines(theirs.bytes),
+    el('div.compare', { tabindex: 0, role: 'group', 'aria-label': t('Value') }, lines.map(row)));
 }
 
 /** The lines of both texts in order, [from, line], where from is 'both', 'theirs' or 'mine'. */

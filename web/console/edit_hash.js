@@ -1,9 +1,10 @@
-// Changes a hash in a table. What was not typed over keeps its bytes, and the key keeps its expiry.
+// Changes a hash in a table. Saving changes only the fields that were edited, and the key keeps its expiry.
 import * as api from './api.js';
 import { idOf, merge, pairsOf, plainText, shapeOf } from './collection.js';
+import { conflictView, whatHappened } from './conflict.js';
 import { expiryAgain } from './edit.js';
 import { button, el, keyTitle, note, say } from './elements.js';
-import { fieldHeads, memberText } from './members.js';
+import { fieldHeads, memberText, membersBody } from './members.js';
 import { session } from './session.js';
 import { t } from './words.js';
 
@@ -33,6 +34,15 @@ function faultOf(/** @type {Member[]} */ fields) {
   return twice ? t('The field {name} appears twice.', { name: plainText(twice.name) }) : '';
 }
 
+function conflictTable(/** @type {ReturnType<typeof merge>['conflicts']} */ conflicts) {
+  const side = (/** @type {Uint8Array | undefined} */ bytes) =>
+    el('td', bytes ? memberText(bytes) : el('span.quiet', t('removed')));
+  const heads = [t('Field'), t('Stored now'), t('Yours')].map((text) => el('th', { scope: 'col' }, text));
+  const rows = conflicts.map(({ name, theirs, mine }) =>
+    el('tr', el('th', { scope: 'row' }, memberText(name)), side(theirs), side(mine)));
+  return membersBody(el('table.members', el('thead', el('tr', heads)), el('tbody', rows)));
+}
+
 /**
  * @param {ReturnType<typeof import('./pane.js').valuePane>} pane
  * @param {Stored} value
@@ -41,11 +51,10 @@ function faultOf(/** @type {Member[]} */ fields) {
 export function editHashView(pane, value, first) {
   const { key } = value;
   let known = value; // the newest that was seen of the key
-  let base = first; // the fields of that one
+  let base = first; // the stored fields that the table is based on
   let exists = true;
   /** @type {Row[]} */
   let rows = [];
-  let id = api.newId(); // a repetition after a lost answer is the same write
   let typed = false;
   let saving = false;
 
@@ -64,7 +73,7 @@ export function editHashView(pane, value, first) {
   ];
 
   function edited() {
-    [typed, id] = [true, api.newId()];
+    typed = true;
     verdict.textContent = faultOf(fields());
     connection();
   }
@@ -103,11 +112,7 @@ export function editHashView(pane, value, first) {
     saving = true;
     connection();
     try {
-      const over = exists ? { version: known.version } : { version: null, expires: expiryAgain(known) };
-      if (await api.replaceHash(key, pairsOf(fields()), { id, ...over })) {
-        say(t('Saved'));
-        await pane.open(key);
-      } else await takeTheirChanges();
+      await api.untilUndisturbed(tryToStore);
     } catch (failure) {
       pane.trouble(failure);
     }
@@ -115,24 +120,43 @@ export function editHashView(pane, value, first) {
     connection();
   }
 
-  /** Someone else was faster. Nothing is stored until one has seen the result and saves again. */
-  async function takeTheirChanges() {
-    const entry = await api.find(key);
-    const theirs = entry && await api.read(entry, true);
+  /** Applies the edited fields to what is stored now. False if the key changes in between. */
+  async function tryToStore() {
+    const theirs = await api.read(known, true);
     const stored = theirs && shapeOf(theirs.type) === 'hash' ? theirs.members : null;
-    const tell = (/** @type {string} */ title, /** @type {string} */ text) =>
-      pane.remark(note('warn', 'alert', title, text));
     if (theirs && !stored) {
-      tell(t('This key has changed'), t('It is no longer a hash, or too large to edit here. Your fields are not saved.'));
-      return;
+      const why = t('It is no longer a hash, or too large to edit here. Your fields are not saved.');
+      pane.remark(note('warn', 'alert', t('This key has changed'), why));
+      return true;
     }
-    exists = stored !== null;
-    if (stored) {
-      fill(merge(base, fields(), stored));
-      [known, base] = [theirs, stored];
-      tell(t('This key has changed'), t('Not saved yet. The table now has their fields with your changes. Check it, and save again.'));
-    } else tell(t('This key was deleted, or has expired'), t('Saving creates it again.'));
-    edited();
+    known = theirs ?? known;
+    if (!stored && exists) {
+      const gone = el('div.body', el('p.cut', t('Saving creates it again.')));
+      choose(whatHappened(null, known.expires), gone, () => { exists = false; });
+      return true;
+    }
+    const merged = stored ? merge(exists ? base : [], fields(), stored) : { fields: fields(), conflicts: [] };
+    if (merged.conflicts.length > 0) {
+      choose(whatHappened(theirs), conflictTable(merged.conflicts), () => {
+        [base, exists] = [stored, true];
+        fill(merged.fields);
+      });
+      return true;
+    }
+    const over = theirs ? { version: theirs.version } : { version: null, expires: expiryAgain(known) };
+    if (!await api.replaceHash(key, pairsOf(merged.fields), over)) return false;
+    say(t('Saved'));
+    await pane.open(key);
+    return true;
+  }
+
+  /** `accept` takes note of what the user has now seen. */
+  function choose(/** @type {string} */ title, /** @type {HTMLElement} */ content, /** @type {() => void} */ accept) {
+    const keepEditing = () => {
+      accept();
+      pane.put(view);
+    };
+    conflictView(pane, { key, title, nodes: [content], keepEditing, save: store });
   }
 
   function onkey(/** @type {KeyboardEvent} */ event) {
@@ -141,8 +165,9 @@ export function editHashView(pane, value, first) {
     if (!save.disabled) store();
   }
 
+  const view = { nodes, connection, onkey, dirty: () => typed };
   fill(first);
-  pane.put({ nodes, connection, onkey, dirty: () => typed });
+  pane.put(view);
   connection();
   body.querySelector('textarea')?.focus({ preventScroll: true });
 }

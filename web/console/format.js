@@ -52,11 +52,11 @@ export function clock(time, seconds = true) {
   return new Date(time).toLocaleTimeString(locale(), options);
 }
 
-/** The time that a score or the id of an entry seems to be, if it lies between 2010 and 2040; otherwise null. */
+/** The time that a score may stand for, if that is within a year of now, as a job's is; otherwise null. */
 export function timeIn(figure) {
   // Seconds, milliseconds, microseconds, nanoseconds, and BullMQ's milliseconds with a counter of 12 bits.
   const times = [SECOND, 1, 1e-3, 1e-6, 1 / 4096].map((unit) => figure * unit);
-  return times.find((time) => time >= Date.UTC(2010, 0) && time < Date.UTC(2040, 0)) ?? null;
+  return times.find((time) => Math.abs(time - Date.now()) < 365 * DAY) ?? null;
 }
 
 export const day = (time) =>

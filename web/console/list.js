@@ -36,6 +36,7 @@ export function keyList(page) {
   let live = true;
   let opening = false; // the first page is on its way
   let loading = false; // another one is
+  let opened = Promise.resolve(); // the first page has come
   let counting = false; // the lengths of collections are
   let searchedMax = SEARCHED_MAX;
   let watching = null;
@@ -70,8 +71,12 @@ export function keyList(page) {
 
   // ---- Loading
 
+  function open() {
+    opened = loadFirst();
+  }
+
   /** The old list stays until the new one is there, so nothing flickers. */
-  async function open() {
+  async function loadFirst() {
     const { prefix, match, type } = page.place;
     const filter = match || type ? { match, type } : null;
     if (document.activeElement !== input) input.value = match ?? prefix;
@@ -359,9 +364,13 @@ export function keyList(page) {
         el('pre.code', "armazem put hello 'Olá, mundo!'"),
         el('p.buttons', can('write') && create('.main', t('New key')))];
     }
+    const anywhere = `*${prefix.replace(/[*?[\\]/g, '\\$&')}*`;
+    const root = readable().find((one) => prefix.startsWith(one));
+    const searchAnywhere = () => page.go({ prefix: root, match: anywhere, key: null }, { step: true });
     return [el('h2', rich('No key begins with {prefix}', { prefix: code(prefix) })),
       el('p', t('Keys are case-sensitive, and the prefix must match from the first character.')),
-      el('p.buttons', can('write', prefix) && create('', t('Create this key')),
+      el('p.buttons', button('', t('Search for {pattern}', { pattern: anywhere }), searchAnywhere),
+        can('write', prefix) && create('', t('Create this key')),
         show('.plain', t('Show all keys'), readable()[0]))];
   }
 
@@ -395,12 +404,19 @@ export function keyList(page) {
     return { prefix: root || prefix, match: input.value };
   }
 
+  /** Opens the key that was typed, or else the first one. The list of the last search may still be shown. */
+  async function enterList() {
+    if (typing) await page.go({ ...typed(), key: null });
+    for (let awaited = null; awaited !== opened;) await (awaited = opened);
+    grid.focus();
+    if (!page.place.key) move(listing.rows.findIndex(({ key }) => key === input.value));
+  }
+
   input.oninput = search;
   input.onkeydown = (event) => {
     if (event.key === 'ArrowDown' || event.key === 'Enter') {
       event.preventDefault();
-      grid.focus();
-      if (!page.place.key) move(0);
+      enterList();
     }
     if (event.key === 'Escape') {
       input.value = '';

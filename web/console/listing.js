@@ -19,8 +19,10 @@ const NUMBER = /(?<![\p{L}\d])\d+(?![\p{L}\d])/gu;
 const paddedKeys = new WeakMap();
 
 /** Returns a text that puts job:9 before job:10. */
+export const padded = (key) => key.replace(NUMBER, (digits) => digits.padStart(20, '0'));
+
 function paddedKey(entry) {
-  if (!paddedKeys.has(entry)) paddedKeys.set(entry, entry.key.replace(NUMBER, (digits) => digits.padStart(20, '0')));
+  if (!paddedKeys.has(entry)) paddedKeys.set(entry, padded(entry.key));
   return paddedKeys.get(entry);
 }
 

@@ -12,27 +12,26 @@ export const HEX_MAX = 4096; // bytes shown in hex
 
 const CHARSET = /(;\s*charset\s*=\s*)"?([^\s";]*)"?/i;
 
-/** The character sets to try. Some tools declare ISO-8859-1, which is windows-1252 here, whatever they send. */
-function charsetsOf(type, bytes) {
+/** The declared character set; UTF-8 if there is none, or an unknown one. */
+function charsetOf(type, bytes) {
   try {
     const { encoding } = new TextDecoder(CHARSET.exec(type)?.[2]);
-    if (encoding === 'utf-16le' && bytes[0] === 0xfe && bytes[1] === 0xff) return ['utf-16be'];
-    return encoding === 'windows-1252' ? ['utf-8', encoding] : [encoding];
+    return encoding === 'utf-16le' && bytes[0] === 0xfe && bytes[1] === 0xff ? 'utf-16be' : encoding;
   } catch {
-    return ['utf-8'];
+    return 'utf-8';
   }
 }
 
 /** The text that the bytes are, or null. `whole`: false if a character may be cut at the end. */
 export function textOf({ bytes, whole, type }) {
-  for (const charset of charsetsOf(type, bytes)) {
-    try {
-      const decoder = new TextDecoder(charset, { fatal: true, ignoreBOM: charset === 'utf-8' });
-      const text = decoder.decode(bytes, { stream: !whole });
-      return text.includes('\0') ? null : text;
-    } catch { /* not in this character set */ }
+  const charset = charsetOf(type, bytes);
+  try {
+    const decoder = new TextDecoder(charset, { fatal: true, ignoreBOM: charset === 'utf-8' });
+    const text = decoder.decode(bytes, { stream: !whole });
+    return text.includes('\0') ? null : text;
+  } catch {
+    return null;
   }
-  return null;
 }
 
 /** The same type for text in UTF-8, which is all that a browser writes. */

@@ -106,6 +106,8 @@ async function changeLanguage(id) {
 function enter(access) {
   session.access = access;
   if (interrupted) window.history.replaceState(null, '', '#/keys');
+  // The editor holds a stored value, and this may be another person.
+  if (interrupted && !can('read', interrupted.place.key ?? interrupted.place.prefix)) interrupted = null;
   open();
   beat();
 }
@@ -149,6 +151,7 @@ function drawHealth() {
   const [state, text] = healthText();
   const { connected, lostAt } = session;
   byId('health').replaceChildren(mark(state), el('span', text));
+  byId('health').ariaLabel = text; // A phone hides the text.
   const trouble = 'The server has not responded since {time}. You see the last known state. Retrying every 2 seconds.';
   byId('trouble').hidden = connected;
   byId('trouble').textContent = connected ? '' : t(trouble, { time: clock(lostAt) });

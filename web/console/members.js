@@ -43,17 +43,21 @@ function fieldText(/** @type {Uint8Array} */ bytes) {
 const heads = (/** @type {string[]} */ ...names) => names.map((name) => el('th', { scope: 'col' }, name));
 export const fieldHeads = () => heads(t('Field'), t('Value'));
 
-/** A score or an id, with its date if it seems to be a time. */
-function dated(/** @type {string} */ text) {
-  const time = timeIn(Number.parseFloat(text));
-  return [text, time !== null && el('time', { datetime: new Date(time).toISOString() }, `${day(time)}, ${clock(time)}`)];
+/** A score or an id, with the time that it may stand for. */
+const dated = (/** @type {string} */ text, /** @type {number | null} */ time) =>
+  [text, time !== null && el('time', { datetime: new Date(time).toISOString() }, `${day(time)}, ${clock(time)}`)];
+
+/** The id of an entry begins with its milliseconds, unless a client has chosen it. */
+function datedId(/** @type {string} */ id) {
+  const time = Number.parseInt(id, 10);
+  return dated(id, time >= Date.UTC(2010, 0) && time < Date.UTC(2040, 0) ? time : null);
 }
 
 function entryRow(/** @type {Member} */ { name: id, fields = [] }) {
   const shown = fields.slice(0, ENTRY_FIELDS_MAX);
   const lines = shown.map(({ name, value }) => el('div', el('b', memberText(name)), ' ', memberText(value)));
   const rest = fields.length > shown.length && el('small', t('… {n} fields', { n: number(fields.length) }));
-  return el('tr', el('th', { scope: 'row' }, dated(plainText(id) ?? '')), el('td', lines, rest));
+  return el('tr', el('th', { scope: 'row' }, datedId(plainText(id) ?? '')), el('td', lines, rest));
 }
 
 /**
@@ -69,7 +73,8 @@ export function membersTable(members, shape, indexOf = (place) => place) {
   const row = (/** @type {unknown} */ head, /** @type {Uint8Array} */ content) =>
     el('tr', el('th', { scope: 'row' }, head), el('td', fieldText(content)));
   const rows = members.map(({ name, value, score }, place) =>
-    (shape === 'hash' ? row(memberText(name), value) : row(score ? dated(score) : number(indexOf(place)), name)));
+    (shape === 'hash' ? row(memberText(name), value)
+      : row(score ? dated(score, timeIn(Number(score))) : number(indexOf(place)), name)));
   const titles = { hash: fieldHeads(), list: heads(t('Index'), t('Value')), zset: heads(t('Score'), t('Member')) };
   return table(titles[shape], rows);
 }

@@ -15,13 +15,15 @@ export function valuePane(page) {
   let wanted = null;
   let timer = 0;
 
-  /** A view that is drawn again keeps the place where one reads, and the focus. */
+  /** A view that is drawn again keeps the place where one reads, the focus, and an alert. */
   function put(next) {
     const focusable = () => [...node.querySelectorAll('button, select, [tabindex]')];
     const top = node.querySelector('.body')?.scrollTop;
     const focused = focusable().indexOf(document.activeElement);
+    const alert = node.querySelector('.note[role=alert]');
     node.replaceChildren(...present(next.nodes));
     if (next === view) {
+      if (alert) node.querySelector('.top').after(alert);
       if (top) node.querySelector('.body').scrollTop = top;
       focusable()[focused]?.focus({ preventScroll: true });
     }

@@ -8,13 +8,15 @@ import { MINUTE, SECOND } from './format.js';
 
 export const QUEUES_MAX = 100;
 const TYPES = ['list', 'zset', 'stream'];
-const TREND_MS = 5 * MINUTE;
+const LINE_MS = 5 * MINUTE;
+const TREND_MS = 10 * SECOND;
 const REST_MS = 10 * SECOND; // This is the shortest pause between two searches.
 const REST_FACTOR = 20; // A page that stays open searches for a twentieth of the time at most.
 
-/** Returns the change of its length per minute, or null before the second reading. */
+/** Returns the change of its length per minute in the last seconds, or null before the second reading. */
 export function trendOf(/** @type {Queue} */ { points }) {
-  const [first, last] = [points[0], points.at(-1)];
+  const last = points.at(-1);
+  const first = points.findLast(([time]) => last && last[0] - time >= TREND_MS) ?? points[0];
   if (!first || !last || last[0] - first[0] < SECOND) return null;
   return ((last[1] - first[1]) * MINUTE) / (last[0] - first[0]);
 }
@@ -80,7 +82,7 @@ export class QueueSurvey {
       queue.count = count;
       if (type !== 'none') queue.type = type;
       if (clients) queue.clients = clients.get(key) ?? 0;
-      queue.points = [...queue.points.filter(([time]) => now - time < TREND_MS), [now, count]];
+      queue.points = [...queue.points.filter(([time]) => now - time < LINE_MS), [now, count]];
       const isGone = type === 'none' ? !queue.clients && queue.points.every(([, n]) => n === 0) : !TYPES.includes(type);
       if (isGone) known.delete(key); else known.set(key, queue);
     }

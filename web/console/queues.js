@@ -105,7 +105,7 @@ export function queuesPage(main, where) {
     const { queues, isComplete, isPaused, examined } = survey;
     const further = () => { survey.searchFurther(); renew(); };
     const progress = t('Keys examined so far: {n}.', { n: number(examined) });
-    patch(about, el('p', t('By folder, lists first. The trend covers up to five minutes since you opened this page.'), ' ',
+    patch(about, el('p', t('By folder, lists first. The line covers up to five minutes, and the trend ten seconds.'), ' ',
       queues.length >= QUEUES_MAX && t('Only the {n} longest are shown.', { n: number(QUEUES_MAX) }), ' ',
       !isComplete && progress, ' ',
       isPaused && [t('A prefix shortens the search.'), ' ', button('.link', t('Search further'), further)]));

@@ -2,15 +2,16 @@
 import * as api from './api.js';
 import { el, icon, patch, withSigns } from './elements.js';
 import { databaseOf, foldersBelow, foldersOf } from './folders.js';
-import { compareKeys } from './listing.js';
+import { compareKeys, padded } from './listing.js';
 import { t } from './words.js';
 
 const PEEKED = 50; // folders of which it is found out whether they have folders
 const RENEW_MS = 30_000; // the watch sees only the prefix of the list
 const DOUBTED_MS = 3000; // after keys went, whose folder may be empty now
 
-/** Databases come last, in the order of their numbers. */
-const inOrder = (folders) => folders.toSorted((a, b) => (databaseOf(a) ?? 0) - (databaseOf(b) ?? 0) || compareKeys(a, b));
+/** Databases come last. Numbers are in the order of their values. */
+const inOrder = (folders) => folders.map((folder) => ({ folder, database: databaseOf(folder) ?? 0, text: padded(folder) }))
+  .sort((a, b) => a.database - b.database || compareKeys(a.text, b.text)).map(({ folder }) => folder);
 
 const nameOf = (folder, parent) =>
   (databaseOf(folder) ? t('Database {n}', { n: databaseOf(folder) }) : folder.slice(parent.length));
@@ -177,7 +178,10 @@ export function folderTree(page, roots) {
       if (grown && renewing) doubted = true; // the answer may be older than this key
     },
     doubt() { doubted = true; },
-    tick() { if (!renewing && performance.now() - renewed > (doubted ? DOUBTED_MS : RENEW_MS)) renew(); },
+    tick() {
+      for (const { prefix } of rows.filter((row) => row.open)) if (!known.has(prefix)) load(prefix); // It has failed.
+      if (!renewing && performance.now() - renewed > (doubted ? DOUBTED_MS : RENEW_MS)) renew();
+    },
     /** Asks again for the folders of a prefix, after its keys were deleted. */
     forget(prefix) {
       known.delete(prefix);

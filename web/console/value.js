@@ -41,7 +41,7 @@ export function valueView(pane, first) {
   const restorable = () => value.whole && can('write', value.key);
 
   /** A text field would change other line ends. */
-  const hasPlainLines = () => !/\r(?!\n)/.test(text) && (!text.includes('\r\n') || !/[^\r]\n/.test(text));
+  const hasPlainLines = () => !/\r(?!\n)/.test(text) && (!text.includes('\r\n') || !/(?<!\r)\n/.test(text));
   const isHash = () => Boolean(members || pages) && shapeOf(value.type) === 'hash';
   const editable = () => !gone && can('write', value.key) && value.whole
     && (isHash() ? members !== null : text !== null && hasPlainLines());
@@ -115,7 +115,7 @@ export function valueView(pane, first) {
     const { key } = value;
     if (gone || editable()) return null;
     if (can('write', key)) {
-      if (isHash()) return el('p.lacks', t('Too many fields to edit here. Use a Redis client.'));
+      if (isHash()) return el('p.lacks', t('Too large to edit here. Use a Redis client.'));
       const why = value.whole ? 'Editing here would change its line ends. Download it, and upload it again.'
         : 'Too large to edit here. Download it, and upload it again.';
       return text !== null && el('p.lacks', t(why));
@@ -201,8 +201,11 @@ export function valueView(pane, first) {
       pane.remark(note('warn', 'alert', t('Too large to download here'), t('Use armazem export.')));
       return;
     }
-    const href = URL.createObjectURL(new Blob([whole.bytes], { type: value.type }));
-    el('a', { download: value.key.split('/').pop() || 'value', href }).click();
+    const name = value.key.split('/').pop() || 'value';
+    const isCollection = whole.json !== undefined;
+    const content = isCollection ? `${JSON.stringify(whole.json, null, 2)}\n` : whole.bytes;
+    const href = URL.createObjectURL(new Blob([content], { type: isCollection ? 'application/json' : whole.type }));
+    el('a', { download: isCollection ? `${name}.json` : name, href }).click();
     setTimeout(() => URL.revokeObjectURL(href), SECOND);
   }
 

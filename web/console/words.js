@@ -310,7 +310,6 @@ export const PORTUGUESE = {
   'Someone else changed this key at {time}': 'Outra pessoa alterou esta chave às {time}',
   'Someone else deleted this key': 'Outra pessoa eliminou esta chave',
   'Saving creates it again.': 'Guardar volta a criá-la.',
-  'Your text is not saved. Compare, then choose.': 'O seu texto não foi guardado. Compare e escolha.',
   'You can keep typing. Saving will show both versions.':
     'Pode continuar a escrever. Ao guardar verá as duas versões.',
   'Stored now': 'Valor atual',
@@ -354,12 +353,8 @@ export const PORTUGUESE = {
   'The field {name} appears twice.': 'O campo {name} aparece duas vezes.',
   'A hash needs at least one field. To remove all, delete the key.':
     'Um hash precisa de pelo menos um campo. Para remover todos, elimine a chave.',
-  'Too many fields to edit here. Use a Redis client.': 'Demasiados campos para editar aqui. Use um cliente Redis.',
   'It is no longer a hash, or too large to edit here. Your fields are not saved.':
     'Já não é um hash, ou é grande demais para editar aqui. Os seus campos não foram guardados.',
-  'This key was deleted, or has expired': 'Esta chave foi eliminada, ou expirou',
-  'Not saved yet. The table now has their fields with your changes. Check it, and save again.':
-    'Ainda não foi guardado. A tabela tem agora os campos atuais com as suas alterações. Verifique e guarde de novo.',
 
   // New keys
   'Create': 'Criar',
@@ -428,8 +423,6 @@ export const PORTUGUESE = {
   'No queues': 'Sem filas',
   'Lists, sorted sets and streams appear here, and keys at which clients wait.':
     'Aqui aparecem listas, conjuntos ordenados, streams e chaves com clientes à espera.',
-  'By folder, lists first. The trend covers up to five minutes since you opened this page.':
-    'Por pasta, com as listas primeiro. A tendência abrange até cinco minutos desde que abriu esta página.',
   'Keys examined so far: {n}.': 'Chaves examinadas até agora: {n}.',
   'Only the {n} longest are shown.': 'Só aparecem as {n} mais longas.',
   'A prefix shortens the search.': 'Um prefixo encurta a procura.',
@@ -440,6 +433,34 @@ export const PORTUGUESE = {
   'No key matches this filter': 'Nenhuma chave corresponde a este filtro',
   'A pattern must match the whole key, as in *emails*.':
     'Um padrão tem de corresponder à chave inteira, como em *emails*.',
+  'Your change is not saved. Compare, then choose.': 'A sua alteração não foi guardada. Compare e escolha.',
+  'Stored now: {type}, {size}.': 'Guardado agora: {type}, {size}.',
+  'It is too large to be shown whole.': 'É demasiado grande para ser mostrado por inteiro.',
+  'removed': 'removido',
+  'unknown': 'desconhecido',
+  'This key changes too often': 'Esta chave muda com demasiada frequência',
+  'Nothing was saved. Use a Redis client.': 'Nada foi guardado. Use um cliente Redis.',
+  'Someone else changed when this key expires': 'Outra pessoa alterou a validade desta chave',
+  'It now expires {when}. Your choice is not saved.': 'Agora expira {when}. A sua escolha não foi guardada.',
+  'Too large to edit here. Use a Redis client.': 'Demasiado grande para editar aqui. Use um cliente Redis.',
+  'Tab indents. To leave the editor, press Escape and then Tab.':
+    'Tab indenta. Para sair do editor, prima Escape e depois Tab.',
+  'Search for {pattern}': 'Procurar {pattern}',
+  'The key is too long': 'A chave é demasiado longa',
+  'A key has at most 1,024 bytes.': 'Uma chave tem no máximo 1024 bytes.',
+  'By folder, lists first. The line covers up to five minutes, and the trend ten seconds.':
+    'Por pasta, com as listas primeiro. A linha abrange até cinco minutos, e a tendência dez segundos.',
+};
+
+// In place of a text whose {n} is 1.
+const SINGULAR = {
+  'first {n} keys': { en: 'first key', pt: 'primeira chave' },
+  'Counting… {n} keys so far': { en: 'Counting… 1 key so far', pt: 'A contar… 1 chave até agora' },
+  '{n} keys, {size}. This cannot be undone.':
+    { en: '1 key, {size}. This cannot be undone.', pt: '1 chave, {size}. Isto não pode ser desfeito.' },
+  'Stopped. {n} keys are left.': { en: 'Stopped. 1 key is left.', pt: 'Parado. Resta 1 chave.' },
+  '{n} keys deleted': { en: '1 key deleted', pt: '1 chave eliminada' },
+  '{n} messages could not be applied': { en: '1 message could not be applied', pt: '1 mensagem não pôde ser aplicada' },
 };
 
 export const LANGUAGES = [['en', 'English'], ['pt', 'Português']];
@@ -461,7 +482,8 @@ function said(text) {
 }
 
 /** In the chosen language, with values in the places of {names}. */
-export const t = (text, values = {}) => said(text).replace(/\{(\w+)\}/g, (_, name) => values[name]);
+export const t = (text, values = {}) => ((values.n === '1' && SINGULAR[text]?.[chosen]) || said(text))
+  .replace(/\{(\w+)\}/g, (_, name) => values[name]);
 
 /** As t(), but the values may be elements: a list of strings and elements. */
 export const rich = (text, values) => said(text).split(/(\{\w+\})/).filter(Boolean)

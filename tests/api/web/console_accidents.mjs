@@ -1,8 +1,8 @@
 // One scenario in which the console meets other writers, a hung server, odd keys or a proxy. Its name is the first
 // argument after the address and the folder for pictures. Each has an empty server of its own.
 import assert from 'node:assert/strict';
-import { rename, writeFile } from 'node:fs/promises';
-import { assertAccessible, base, picture, until, visit } from './browser.mjs';
+import { readFile, rename, writeFile } from 'node:fs/promises';
+import { assertAccessible, assertFits, base, picture, until, visit } from './browser.mjs';
 import { cluster } from './cluster_answers.mjs';
 
 const [name, ...given] = process.argv.slice(4);
@@ -99,6 +99,7 @@ const scenarios = {
       await page.getByText('You can keep typing.').waitFor();
       await stored('old', undefined);
       await button(page, 'Save').click();
+      await page.getByText('This key expired at').waitFor();
       await button(page, 'Save mine').click();
       await stored('old', 'mine');
       assertNear(await expiry('old'), Date.now() + HOUR);
@@ -348,6 +349,167 @@ const scenarios = {
       await button(page, 'Save').click();
       await stored('flags/a', 'typed', second);
       await page.locator('.lines').getByText('typed').waitFor();
+    });
+  },
+
+  async a_draft_needs_the_permission_to_read(first, second, file, withoutFirst) {
+    await operate({ op: 'put', key: 'secret/pay', value: 'the salaries' }, first);
+    await withRefusals(at('secret/pay'), async (page) => {
+      await signIn(page, first);
+      await edit(page, 'the salaries, edited');
+      await writeFile(`${file}.new`, withoutFirst, { mode: 0o600 });
+      await rename(`${file}.new`, file);
+      await page.getByText('Your text is not lost.').waitFor();
+      await signIn(page, second);
+      await page.getByText('Select a key to see its value').waitFor();
+      assert.equal(await page.locator('textarea').count(), 0);
+    });
+  },
+
+  async another_expiry_is_not_overwritten() {
+    await put('k', 'first');
+    await visit(at('k'), {}, async (page) => {
+      await button(page, 'Change').click();
+      await put('k', 'theirs', { ttl: 600 });
+      await button(page, 'in 1 day').click();
+      await page.getByText('Your choice is not saved.').waitFor();
+      await put('k', 'later', { keep_ttl: true });
+      await page.locator('.lines').getByText('later').waitFor();
+      assert.ok(await page.getByText('Your choice is not saved.').isVisible());
+      assertNear(await expiry('k'), Date.now() + 600 * SECOND);
+    });
+  },
+
+  async saving_without_typing_keeps_the_bytes() {
+    const samples = [
+      ['text/plain', Buffer.from('a\r\nb\r\n')],
+      ['text/plain; charset=ISO-8859-1', Buffer.from('Olá', 'latin1')],
+      ['text/plain; charset=UTF-16', Buffer.from('\ufeffOlá', 'utf16le')],
+      ['application/json', Buffer.from('{"a": 1}\r\n')],
+    ];
+    for (const [type, bytes] of samples) {
+      const { version } = await put('k', undefined, { value_base64: bytes.toString('base64'), content_type: type });
+      await visit(at('k'), {}, async (page) => {
+        await button(page, 'Edit').click();
+        assert.ok(await page.evaluate(() => window.dispatchEvent(new Event('beforeunload', { cancelable: true }))));
+        await button(page, 'Save').click();
+        await until(async () => assert.notEqual((await get('k')).version, version));
+      });
+      const answer = await fetch(`${base}/store/k?raw`);
+      assert.deepEqual([answer.headers.get('Content-Type'), Buffer.from(await answer.arrayBuffer())], [type, bytes]);
+    }
+    await put('k', '\na\r\nb');
+    await visit(at('k'), {}, (page) => page.getByText('Editing here would change its line ends.').waitFor());
+  },
+
+  async a_conflict_shows_what_is_stored() {
+    const others = [
+      [{ value_base64: '/wAB' }, 'ff 00 01'],
+      [{ type: 'hash', value: { name: 'Ana' } }, 'Stored now: hash'],
+    ];
+    for (const [theirs, shown] of others) {
+      await put('k', 'first');
+      await withRefusals(at('k'), async (page) => {
+        await edit(page, 'mine');
+        await put('k', undefined, theirs);
+        await button(page, 'Save').click();
+        await page.locator('.value .body').getByText(shown).waitFor();
+        await page.locator('.compare .mine', { hasText: 'mine' }).waitFor();
+        assert.equal(await page.locator('.compare .theirs').count(), 0);
+      });
+    }
+  },
+
+  async a_lost_answer_is_no_conflict() {
+    await put('k', 'first');
+    await withRefusals(at('k'), async (page) => {
+      await edit(page, 'mine');
+      const loseAnswer = (route) => route.fetch().then(() => route.abort());
+      await page.route(`${base}/store/k`, loseAnswer, { times: 1 });
+      await button(page, 'Save').click();
+      await page.locator('.note[role=alert]').waitFor();
+      await stored('k', 'mine');
+      await field(page).fill('mine, and more');
+      await button(page, 'Save').click();
+      await stored('k', 'mine, and more');
+    });
+  },
+
+  async a_page_of_a_proxy_is_no_value() {
+    await put('k', 'first');
+    await withRefusals('/', async (page) => {
+      await page.route(`${base}/store/k?raw`, (route) => route.fulfill({ contentType: 'text/html', body: 'Back soon' }));
+      await row(page, 'k').click();
+      await page.locator('.value').getByText('The server does not respond').waitFor();
+    });
+  },
+
+  async searching() {
+    for (const key of ['a', 'shop/cart', 'n/1/k', 'n/10/k', 'n/100/k', 'n/42/k']) await put(key, `value of ${key}`);
+    await visit('/', {}, async (page) => {
+      const search = page.getByRole('textbox', { name: 'Keys that begin with' });
+      await row(page, 'cart').waitFor();
+      await search.evaluate((input) => {
+        input.value = 'shop/cart';
+        input.dispatchEvent(new Event('input'));
+        input.dispatchEvent(new KeyboardEvent('keydown', { key: 'Enter' }));
+      });
+      await page.locator('.lines').waitFor();
+      assert.equal(await page.locator('.lines').innerText(), 'value of shop/cart');
+      await search.fill('cart');
+      await button(page, 'Search for *cart*').click();
+      await row(page, 'cart').waitFor();
+      await folder(page, 'n/').click();
+      const below = () => page.locator('.tree [aria-level="3"] .name').allInnerTexts();
+      await until(async () => assert.deepEqual(await below(), ['1/', '10/', '42/', '100/']));
+    });
+  },
+
+  async a_list_is_downloaded_as_json() {
+    await put('jobs', ['first', 'é'], { type: 'list' });
+    await visit(at('jobs'), {}, async (page) => {
+      const [download] = await Promise.all([page.waitForEvent('download'), button(page, 'Download').click()]);
+      assert.equal(download.suggestedFilename(), 'jobs.json');
+      assert.deepEqual(JSON.parse(await readFile(await download.path(), 'utf8')), ['first', 'é']);
+    });
+  },
+
+  async folders_come_after_an_outage() {
+    await put('a/b/k', '1');
+    await withRefusals('/', async (page) => {
+      await folder(page, 'a/').waitFor();
+      await page.context().setOffline(true);
+      await folder(page, 'a/').click();
+      await page.getByText('The server has not responded since').waitFor();
+      await page.context().setOffline(false);
+      await folder(page, 'b/').waitFor();
+    });
+  },
+
+  async small_things() {
+    await put('one/k', 'text');
+    await put('ranks', { old: 1_500_000_000 }, { type: 'zset' });
+    await visit(at('ranks'), {}, async (page) => {
+      await page.locator('.members tbody th').waitFor();
+      assert.equal(await page.locator('.members tbody th').innerText(), '1500000000');
+      await page.goto(`${base}/#/keys?in=one/&key=one/k`);
+      await button(page, 'Edit').click();
+      await page.getByText('press Escape and then Tab').waitFor();
+      await page.keyboard.press('Escape');
+      await page.keyboard.press('Tab');
+      assert.ok(await field(page).evaluate((node) => node.value === 'text' && node !== document.activeElement));
+      await button(page, 'Delete all…').click();
+      await page.getByText(/^1 key, /).waitFor();
+    });
+    await visit('/#/keys?in=one/', { locale: 'pt-PT', viewport: { width: 320, height: 700 } }, async (page) => {
+      await row(page, 'k').waitFor();
+      assert.ok(await page.locator('.list footer').evaluate((node) => node.scrollWidth <= node.clientWidth));
+      await assertFits(page, 'the list at 320 px');
+      await page.getByRole('link', { name: 'Tudo operacional' }).waitFor();
+      await button(page, 'Nova chave').click();
+      await page.getByRole('textbox', { name: 'Chave', exact: true }).fill('k'.repeat(1025));
+      await button(page, 'Criar').click();
+      await page.getByText('Uma chave tem no máximo 1024 bytes.').waitFor();
     });
   },
 

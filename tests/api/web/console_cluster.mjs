@@ -9,6 +9,12 @@ const PHONE = { width: 390, height: 844 };
 const heading = (page, name) => page.getByRole('heading', { level: 1, name });
 const link = (page, name) => page.locator('#pages').getByRole('link', { name, exact: true });
 
+async function assertNoSignOfHealth(page) {
+  await heading(page, 'The server does not respond').waitFor();
+  assert.equal(await page.locator('.mark.good').count(), 0);
+  assert.doesNotMatch(await page.locator('main').innerText(), /accepts writes|healthy|responds/);
+}
+
 const inBothSchemes = (scenario) => Promise.all(['light', 'dark'].map(scenario));
 
 // One server, with its own figures, and a server that does not respond.
@@ -28,6 +34,7 @@ await inBothSchemes(async (colorScheme) => {
     await page.context().setOffline(true);
     await page.getByText('The server has not responded since').waitFor();
     await page.setViewportSize(WIDE.viewport);
+    await assertNoSignOfHealth(page);
     await picture(page, `console-server-${colorScheme}-lost`);
     await page.context().setOffline(false);
     await until(async () => assert.ok(await page.locator('#trouble').isHidden()));
@@ -73,6 +80,17 @@ await inBothSchemes(async (colorScheme) => {
     await assertFits(page, 'Cluster on a phone');
     await picture(page, `console-cluster-phone-${colorScheme}`);
   });
+});
+
+// A cluster that stops answering.
+await visit('/#/cluster', WIDE, async (page, seen) => {
+  await standIn(page, { ...CLUSTER, '/cluster': () => ({ json: cluster({ lost: false }) }) });
+  await page.reload();
+  await heading(page, 'Everything is healthy').waitFor();
+  await page.route((url) => url.pathname === '/cluster', (route) => route.abort());
+  await assertNoSignOfHealth(page);
+  await page.close();
+  seen.errors.length = 0;
 });
 
 // A tier that failed.

@@ -129,7 +129,7 @@ await visit(CHECKOUT, { viewport: { width: 1440, height: 900 } }, async (page) =
   await store('console/flags/checkout', '{"on":true,"share":1}');
   await page.getByText('You can keep typing.').waitFor();
   await button(page, 'Save').click();
-  await page.getByText('Your text is not saved.').waitFor();
+  await page.getByText('Your change is not saved.').waitFor();
   assert.match(await page.locator('.compare .theirs').innerText(), /"share": 1/);
   assert.match(await page.locator('.compare .mine').innerText(), /"share": 9.20/);
   await assertAccessible(page, 'a conflict');

@@ -77,13 +77,19 @@ await visit('/#/keys?in=session:&key=session:web:42', {}, async (/** @type {Page
   assert.ok(await button(page, 'Save').isDisabled());
   await page.keyboard.type('s');
   await field(page, '').fill('é'.repeat(100));
-  await redis('HSET', 'session:web:42', 'theirs', 'kept', 'note', 'new');
-  await button(page, 'Save').click();
-  await page.getByText('Not saved yet.').waitFor();
-  assert.equal(await get('user'), '"Rui"');
+  await redis('HSET', 'session:web:42', 'theirs', 'kept', 'note', 'new', 'user', 'Ana', 'old', '250');
   await assertAccessible(page, 'the editor of a hash');
   await picture(page, 'console-hash-edit');
-  await button(page, 'Save').click();
+  await button(page, 'Save').dblclick();
+  await button(page, 'Save mine').waitFor();
+  await shows(page, 'table.members tbody tr > *', ['old', '250', 'removed', 'user', 'Ana', 'Inês']);
+  await assertAccessible(page, 'a conflict in a hash');
+  await picture(page, 'console-hash-conflict');
+  assert.equal(await get('user'), '"Ana"');
+  await redis('HSET', 'session:web:42', 'user', 'Eva');
+  await button(page, 'Save mine').click();
+  await shows(page, 'table.members tbody tr > *', ['user', 'Eva', 'Inês']);
+  await button(page, 'Save mine').click();
   await button(page, 'Edit').waitFor();
 
   const names = ['user', 'users', 'old', 'theirs', 'note', 'cart', 'lines', String.raw`"\xff"`];
@@ -97,9 +103,34 @@ await visit('/#/keys?in=session:&key=session:web:42', {}, async (/** @type {Page
   await redis('DEL', 'session:web:42');
   await button(page, 'Save').click();
   await page.getByText('Saving creates it again.').waitFor();
-  await button(page, 'Save').click();
+  await button(page, 'Save mine').click();
   await button(page, 'Edit').waitFor();
   assert.equal(await redis('PEXPIRETIME', 'session:web:42'), expiry);
+});
+
+// A field and the expiry of a busy hash are changed, and no increment is lost.
+await redis('HSET', 'busy', 'hits', '0', 'name', 'old');
+await visit('/#/keys?key=busy', {}, async (/** @type {Page} */ page) => {
+  let [hits, counts] = [0, true];
+  const counting = (async () => {
+    for (; counts; hits += 1) await redis('-r', '2', '-i', '0.1', 'HINCRBY', 'busy', 'hits', '1');
+  })();
+  try {
+    await button(page, 'Edit').dispatchEvent('click');
+    await field(page, 'name').fill('new');
+    const seen = hits;
+    await until(() => assert.ok(hits > seen));
+    await button(page, 'Save').click();
+    await button(page, 'Change').dispatchEvent('click');
+    const asked = hits;
+    await until(() => assert.ok(hits > asked));
+    await button(page, 'in 1 day').click();
+    await until(async () => assert.notEqual(await redis('TTL', 'busy'), '(integer) -1'));
+  } finally {
+    counts = false;
+    await counting;
+  }
+  assert.deepEqual([await redis('HGET', 'busy', 'name'), await redis('HGET', 'busy', 'hits')], ['"new"', `"${2 * hits}"`]);
 });
 
 // Folders among more keys than a page has, by either separator.

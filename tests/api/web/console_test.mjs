@@ -78,6 +78,16 @@ const load = (name) => import(new URL(name, folder));
   assert.equal(listing.find('job:9').key, 'job:9');
 }
 
+// The trend of a queue is that of the last seconds: 100 jobs a second came for 20 s, and then 50 a second went.
+{
+  globalThis.window = new EventTarget();
+  globalThis.BroadcastChannel = EventTarget;
+  const { trendOf } = await load('queue_survey.js');
+  const points = Array.from({ length: 16 }, (_, i) => [2000 * i, i <= 10 ? 200 * i : 2000 - 100 * (i - 10)]);
+  assert.equal(trendOf({ points }), -3000);
+  assert.equal(trendOf({ points: points.slice(0, 2) }), 6000);
+}
+
 // The last hour: points that overlap, and gaps.
 {
   const { History, POINTS, STEP } = await load('history.js');

@@ -30,6 +30,8 @@ await visit('/swagger-ui/index.html', { viewport: { width: 1280, height: 1800 } 
   assert.equal(slash.status, '200', slash.text);
   assert.match(slash.text, /Inês/);
   assert.match(slash.text, /users%2F42/, 'Swagger UI encodes the slash');
+  assert.doesNotMatch(slash.text, /Range: bytes/, 'no example cuts the value');
+  assert.match((await execute(await open(page, 'store', 'list'))).text, /"key": "greeting"/, 'no example hides keys');
   assert.equal(await page.locator('.version-stamp .validator, img[alt*="validator" i]').count(), 0, 'a validator badge');
 });
 console.log('ok');

@@ -38,6 +38,15 @@ def play(run_node, screenshots):
         "large_values",
         "odd_keys",
         "a_declared_charset",
+        "another_expiry_is_not_overwritten",
+        "saving_without_typing_keeps_the_bytes",
+        "a_conflict_shows_what_is_stored",
+        "a_lost_answer_is_no_conflict",
+        "a_page_of_a_proxy_is_no_value",
+        "searching",
+        "a_list_is_downloaded_as_json",
+        "folders_come_after_an_outage",
+        "small_things",
     ],
 )
 def test_scenario(start_server, play, scenario):
@@ -58,6 +67,15 @@ def test_signing_in_keeps_place_and_text(start_server, play, tmp_path):
     without_first = file.read_text()
     first = api_keys.create(file, "--allow", "read,write,metrics")
     play(url_of(start_server("--keys", file)), "signing_in_keeps_place_and_text", first, second, file, without_first)
+
+
+def test_a_draft_needs_the_permission_to_read(start_server, play, tmp_path):
+    file = tmp_path / "keys.jsonl"
+    second = api_keys.create(file, "--scope", "read,write:users/")
+    without_first = file.read_text()
+    first = api_keys.create(file, "--allow", "read,write,metrics")
+    server = start_server("--keys", file)
+    play(url_of(server), "a_draft_needs_the_permission_to_read", first, second, file, without_first)
 
 
 def test_a_key_that_may_only_write(start_server, play, tmp_path):
