@@ -11,7 +11,18 @@ if [ ! -w "$home" ]; then
   exit 1
 fi
 
-grep -q " ${home}[ /]" /proc/self/mounts || echo "warning: $home is no volume, so the data ends with this container." >&2
+if ! grep -q " ${home}[ /]" /proc/self/mounts; then
+  # A writable folder from outside, such as the /data of Redis, shows that the data was meant to stay.
+  while read -r _ folder type options _; do
+    case $folder in / | /dev | /dev/* | /proc | /proc/* | /sys | /sys/* | /etc/* | /run/* | /tmp) continue ;; esac
+    case $type:$options in tmpfs:* | *:ro | *:ro,*) continue ;; esac
+    [ ! -f "$folder" ] && [ ! -S "$folder" ] || continue
+    echo "error: $folder is a volume, but the data is in $home and would end with this container." >&2
+    echo "Mount a volume at $home. To take over the volume of Redis, use the image armazem-redis." >&2
+    exit 1
+  done </proc/self/mounts
+  echo "warning: $home is no volume, so the data ends with this container." >&2
+fi
 
 access=keys
 [ -z "${ARMAZEM_REDIS_PASSWORD+set}${ARMAZEM_REDIS_PASSWORD_FILE+set}" ] || access=password

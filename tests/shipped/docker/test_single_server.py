@@ -43,3 +43,8 @@ def test_a_folder_of_another_user_is_refused(reader):
     options = ["--rm", "--network", "none", "--user", 10002, "--entrypoint", "armazem-single"]
     done = docker("run", *options, reader.name, check=False)
     assert done.returncode == 1 and "user 10002 cannot write to /var/lib/armazem" in done.stderr, done
+
+
+def test_a_volume_in_another_place_is_refused(reader):
+    done = docker("run", "--rm", "--network", "none", "--volume", "/data", reader.name, check=False)
+    assert done.returncode == 1 and "/data is a volume" in done.stderr, done

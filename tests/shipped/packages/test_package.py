@@ -20,6 +20,7 @@ from support.server import ROOT
 from support.wait import SCALE
 
 DATA, SETTINGS = "var/lib/armazem", "etc/armazem/armazem.toml"
+WITH_KEY = "--api-key-file", f"/{DATA}/api-key"
 
 
 @pytest.fixture(scope="module", params=[RELEASES[0], *(pytest.param(one, marks=pytest.mark.repeats) for one in RELEASES[1:])])
@@ -48,8 +49,9 @@ class Service:
         self.notifications.bind(str(address))
         self.notifications.settimeout(30 * SCALE)
         address.chmod(0o666)
-        command = system.command("setpriv", "--reuid", user, "--regid", user, "--clear-groups",
-                                 *shlex.split(unit["Service"]["ExecStart"]), "--port", "0")
+        as_user = "setpriv", "--reuid", user, "--regid", user, "--clear-groups"
+        system.run(*as_user, *shlex.split(unit["Service"]["ExecStartPre"].replace("\\\n", " ")))
+        command = system.command(*as_user, *shlex.split(unit["Service"]["ExecStart"]), "--port", "0")
         with self.log.open("wb") as log:
             self.process = subprocess.Popen(command, env={**system.environment, "NOTIFY_SOCKET": "/run/notify"},
                                             stdin=subprocess.DEVNULL, stdout=log, stderr=log)
@@ -71,7 +73,7 @@ class Service:
         assert (code, stopping) == (0, b"STOPPING=1"), self.log.read_text()
 
     def client(self, command, *arguments):
-        return self.system.run("armazem", command, "--url", self.url, *arguments)
+        return self.system.run("armazem", command, "--url", self.url, *WITH_KEY, *arguments)
 
 
 def test_upgrade_and_removal_keep_the_data_and_purge_deletes_it(system, package, newer_package):
@@ -99,6 +101,8 @@ def test_upgrade_and_removal_keep_the_data_and_purge_deletes_it(system, package,
 def test_other_users_cannot_read_the_data(system, package):
     install(system, package)
     assert (system.root / DATA).stat().st_mode & 0o777 == 0o700
+    with Service(system) as service, pytest.raises(AssertionError, match="401"):
+        system.run("armazem", "list", "--url", service.url)
 
 
 def test_under_systemd(system, package, newer_package):
@@ -107,11 +111,11 @@ def test_under_systemd(system, package, newer_package):
     shutil.copy(package, system.root / "root/older.deb")
     shutil.copy(newer_package, system.root / "root/newer.deb")
     with system.booted():
-        system.run("armazem", "put", "greeting", "Olá")
+        system.run("armazem", "put", *WITH_KEY, "greeting", "Olá")
         before = system.run("systemctl", "show", "--property", "MainPID", "armazem")
         system.run("dpkg", "--install", "/root/newer.deb")
         assert system.run("systemctl", "show", "--property", "MainPID", "armazem") != before
-        assert system.run("armazem", "get", "greeting") == "Olá"
+        assert system.run("armazem", "get", *WITH_KEY, "greeting") == "Olá"
 
         system.run("systemctl", "stop", "armazem")
         # Our limit on open files is one that ldb cannot open the change log with.
@@ -129,9 +133,9 @@ def test_the_service_continues_from_its_archive(system, package):
     settings = re.sub(r"(?m)^#(archive|restore)", r"\1", (system.root / SETTINGS).read_text())
     (system.root / SETTINGS).write_text(re.sub(r's3://[^"]+', "/var/backups/armazem/shop", settings))
     with system.booted():
-        system.run("armazem", "put", "greeting", "Olá")
+        system.run("armazem", "put", *WITH_KEY, "greeting", "Olá")
         system.run("sh", "-c", f"systemctl stop armazem && rm -r /{DATA} && systemctl start armazem")
-        assert system.run("armazem", "get", "greeting") == "Olá"
+        assert system.run("armazem", "get", *WITH_KEY, "greeting") == "Olá"
     system.run("apt-get", "purge", "-y", "armazem")
 
 
@@ -143,10 +147,12 @@ def test_a_flushall_is_undone(system, package):
     with (system.root / SETTINGS).open("a") as settings:
         settings.write(f'archive = "{old}"\nrestore-if-empty = true\nredis-port = 6379\nredis-allow-flush = true\n')
     with system.booted():
-        system.run("sh", "-ec", "armazem put a kept; redis-cli -p 6379 flushall; journalctl --sync")
+        flush = f"REDISCLI_AUTH=$(cat /{DATA}/api-key) redis-cli -p 6379 flushall"
+        system.run("armazem", "put", *WITH_KEY, "a", "kept")
+        system.run("sh", "-ec", f"{flush}; journalctl --sync")
         [point] = re.findall(r'"restore_at":"(.*?)"', system.run("sh", "-ec", block_of("operate/archive.md", "journalctl")))
-        system.run("sh", "-ec", f"AT={point} NEW_URL={new}\n" + block_of("operate/archive.md", "systemctl stop"))
-        assert system.run("armazem", "get", "a") == "kept" and system.run("ls", new)
+        system.run("sh", "-ec", f"AT={point} URL={old} NEW_URL={new}\n" + block_of("operate/archive.md", "systemctl stop"))
+        assert system.run("armazem", "get", *WITH_KEY, "a") == "kept" and system.run("ls", new)
     system.run("apt-get", "purge", "-y", "armazem")
     system.run("rm", "-rf", f"/{DATA}")
 
@@ -218,7 +224,7 @@ def test_the_settings_for_other_machines_work_as_they_say(system, package):
     assert create in (ROOT / "docs/operate/server.md").read_text("utf-8")
     with system.booted():
         [key] = re.findall(r"\w{16}\.\w{64}", system.run("sh", "-c", create))
-        settings.write_text("".join(lines[:-2] + [line.removeprefix("#") for line in lines[-2:]]))
+        settings.write_text("".join([*lines[:-1], lines[-1].removeprefix("#")]))
         system.run("systemctl", "restart", "armazem")
         assert system.run("env", f"REDISCLI_AUTH={key}", "redis-cli", "-h", "127.0.0.2", "-p", "6379", "eval", "return 7", "0") == "7\n"
     system.run("apt-get", "purge", "-y", "armazem")
