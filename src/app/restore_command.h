@@ -10,7 +10,7 @@ namespace armazem {
 
 struct RestoreRequest {
   std::string from;  // A backup, or an archive, which is then also in the settings. Empty: the archive of the settings.
-  std::string to;    // Empty: the data directory of the settings is replaced.
+  std::string to;  // Empty: the data directory of the settings is replaced.
   archive::RestorePoint point;
 };
 

@@ -27,9 +27,10 @@ Result<toml::table> parse_toml(std::string_view text) {
   } catch (const toml::parse_error& error) {
     // The library quotes what it has read, which may be a password.
     const std::string_view why = error.description().substr(0, error.description().find_first_of("'\""));
-    return wrong_config("line " + std::to_string(error.source().begin.line) + " is not TOML (" +
-                        std::string(without_blanks(why.substr(0, why.find(", saw")))) +
-                        "). Write each setting once, like port = 9000, and put text in straight quotes: grace = \"20s\"");
+    return wrong_config(
+        "line " + std::to_string(error.source().begin.line) + " is not TOML (" +
+        std::string(without_blanks(why.substr(0, why.find(", saw")))) +
+        "). Write each setting once, like port = 9000, and put text in straight quotes: grace = \"20s\"");
   }
 }
 

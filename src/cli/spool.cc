@@ -18,8 +18,8 @@ std::string spool_directory() {
 
 std::unexpected<Error> spool_failure() {
   const std::string why = std::strerror(errno);
-  return fail(ErrorCode::invalid_argument, "cannot write a temporary file in " +
-                                               spool_directory() + ": " + why + ". Set TMPDIR to another directory");
+  return fail(ErrorCode::invalid_argument, "cannot write a temporary file in " + spool_directory() + ": " + why +
+                                               ". Set TMPDIR to another directory");
 }
 
 }  // namespace

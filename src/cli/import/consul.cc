@@ -20,7 +20,8 @@ class ConsulSource final : public JsonSource {
     const auto is_value = [](const JsonMember& member) { return http::is_spelling_of(member.name, "value"); };
     if (std::ranges::none_of(record.rest(), is_value)) record.refuse("an entry needs a \"value\"");
     set_base64_value(entry, record.take_text("value").value_or(""));
-    if (record.take("flags").value_or("0") != "0") lose(entry.line, "Consul's flags are not imported");
+    const std::string flags = unquoted(record.take("flags").value_or("0"));
+    if (http::parse_whole_number(flags) != 0) lose(entry.line, "Consul's flags are not imported");
     record.drop({"create_index", "modify_index", "lock_index"});
     lose_rest(record, entry.line);
     return true;

@@ -120,8 +120,9 @@ Result<const ImportFormat*> recognise_format(std::string_view head, std::string_
     const std::string_view name = json_format(first, text);
     if (name != "json" || first.in_array) return find_import_format(name);
     if (const Result<void> plain = refuse_object_of_types(first); !plain) return fail(plain.error());
-    return fail(ErrorCode::invalid_argument,
-                "it is one JSON object, and no list of keys and values. To store each member as a key, use --format json");
+    return fail(
+        ErrorCode::invalid_argument,
+        "it is one JSON object, and no list of keys and values. To store each member as a key, use --format json");
   }
   // The first line of an export may be damaged.
   for (const std::string_view line : first_lines(text)) {
@@ -141,7 +142,8 @@ Result<const ImportFormat*> recognise_format(std::string_view head, std::string_
     return find_import_format(json_format(first, text));
   }
   if (like_json) {
-    return fail(ErrorCode::invalid_argument, "it is not valid JSON. With --format json or jsonl, the error names the line");
+    return fail(ErrorCode::invalid_argument,
+                "it is not valid JSON. With --format json or jsonl, the error names the line");
   }
   return fail(ErrorCode::invalid_argument,
               "its format is not known. A table needs a header with the columns 'key' and 'value', and lines "

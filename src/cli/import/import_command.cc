@@ -162,9 +162,10 @@ class Import {
     print_notes(plan_.source.losses(), "armazem: ");
     if (plan_.redis != nullptr) print_notes(plan_.source.notes(), "armazem: ");
     print_left_out();
-    return report({exit_code_of_losses(), "nothing was imported, because a part of " + printable(source_name(options_)) +
-                                              " would be lost. Use --allow-incomplete to import the rest"},
-                  options_.json);
+    return report(
+        {exit_code_of_losses(), "nothing was imported, because a part of " + printable(source_name(options_)) +
+                                    " would be lost. Use --allow-incomplete to import the rest"},
+        options_.json);
   }
 
   [[nodiscard]] int report_end() const {
@@ -616,7 +617,8 @@ Task<int> import_from_redis(ClientSession& session) {
     std::string databases;
     for (const int database : survey.databases) databases += ", " + std::to_string(database);
     if (!databases.empty()) databases.replace(0, 1, survey.databases.size() > 1 ? " in databases" : " in database");
-    print_line((options.precedes_import ? "checking " : "reading ") + address->text() + ": " + std::to_string(survey.keys) + " keys" + databases +
+    print_line((options.precedes_import ? "checking " : "reading ") + address->text() + ": " +
+               std::to_string(survey.keys) + " keys" + databases +
                (options.prefix.empty() ? "" : ", into " + printable(options.prefix)));
   }
   Import import(session, {source, "redis", false, [&source] { return source.progress(); }, &source});

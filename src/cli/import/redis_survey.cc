@@ -34,7 +34,7 @@ void take_info(std::string_view info, std::optional<int> wanted, RedisSurvey& su
   }
   if (with_expiring_fields == 0) return;
   survey.losses.push_back(std::to_string(with_expiring_fields) +
-                            " hashes have fields with an expiry of their own; in the copy, these fields do not expire");
+                          " hashes have fields with an expiry of their own; in the copy, these fields do not expire");
 }
 
 // False: it has no such database, and so no higher one. `may_have_keys`: this database or a higher one.

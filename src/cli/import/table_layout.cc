@@ -77,7 +77,8 @@ std::optional<TableLayout> layout_of_header(std::string_view line, char separato
     const std::string& cell = row.cells()[i];
     layout.padded = layout.padded || cell.starts_with(' ') || (i + 1 < layout.columns && cell.ends_with(' '));
     layout.header.emplace_back(io::without_blanks(cell));
-    const std::array used{layout.key, layout.value, layout.value_base64, layout.content_type, layout.expires_at, layout.ttl};
+    const std::array used{layout.key,          layout.value,      layout.value_base64,
+                          layout.content_type, layout.expires_at, layout.ttl};
     if (std::ranges::find(used, TableLayout::Column(i)) == used.end()) layout.other_columns.push_back(i);
   }
   return layout;

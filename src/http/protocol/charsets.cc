@@ -20,12 +20,12 @@ using std::string_view_literals::operator""sv;
 // The names that iconv knows. Only these reach it, because a name makes it load code. None has shift states, so text
 // can be converted in pieces.
 constexpr auto charset_names = std::to_array<std::string_view>(
-    {"UTF-8",        "UTF-16LE",     "UTF-16BE",     "UTF-32LE",     "UTF-32BE",
-     "ISO-8859-1",   "ISO-8859-2",   "ISO-8859-3",   "ISO-8859-4",   "ISO-8859-5",   "ISO-8859-6",   "ISO-8859-7",
-     "ISO-8859-8",   "ISO-8859-9",   "ISO-8859-13",  "ISO-8859-15",  "ISO-8859-16",  "WINDOWS-874",  "WINDOWS-1250",
-     "WINDOWS-1251", "WINDOWS-1252", "WINDOWS-1253", "WINDOWS-1254", "WINDOWS-1255", "WINDOWS-1256", "WINDOWS-1257",
-     "WINDOWS-1258", "WINDOWS-31J",  "IBM437",       "IBM850",       "IBM866",       "MACINTOSH",    "KOI8-R",
-     "KOI8-U",       "EUC-JP",       "EUC-KR",       "GBK",          "GB18030",      "BIG5"});
+    {"UTF-8",        "UTF-16LE",     "UTF-16BE",     "UTF-32LE",     "UTF-32BE",     "ISO-8859-1",   "ISO-8859-2",
+     "ISO-8859-3",   "ISO-8859-4",   "ISO-8859-5",   "ISO-8859-6",   "ISO-8859-7",   "ISO-8859-8",   "ISO-8859-9",
+     "ISO-8859-13",  "ISO-8859-15",  "ISO-8859-16",  "WINDOWS-874",  "WINDOWS-1250", "WINDOWS-1251", "WINDOWS-1252",
+     "WINDOWS-1253", "WINDOWS-1254", "WINDOWS-1255", "WINDOWS-1256", "WINDOWS-1257", "WINDOWS-1258", "WINDOWS-31J",
+     "IBM437",       "IBM850",       "IBM866",       "MACINTOSH",    "KOI8-R",       "KOI8-U",       "EUC-JP",
+     "EUC-KR",       "GBK",          "GB18030",      "BIG5"});
 
 struct CharsetSign {
   std::string_view sign;

@@ -98,7 +98,7 @@ def test_the_json_of_get_is_imported(folder):
     assert done.code == 0 and folder.values()[f"{folder.prefix}a"] == "stored", done
 
 
-@pytest.mark.installs
+@pytest.mark.slow
 @pytest.mark.parametrize("permission", ["+info", "-info"])
 def test_a_field_that_expires_stops_the_copy_of_a_server(folder, tmp_path, permission):
     volume = Volume(tmp_path)
