@@ -16,7 +16,7 @@ if ! grep -q " ${home}[ /]" /proc/self/mounts; then
   while read -r _ folder type options _; do
     case $folder in / | /dev | /dev/* | /proc | /proc/* | /sys | /sys/* | /etc/* | /run/* | /tmp) continue ;; esac
     case $type:$options in tmpfs:* | *:ro | *:ro,*) continue ;; esac
-    [ ! -f "$folder" ] && [ ! -S "$folder" ] || continue
+    if [ -f "$folder" ] || [ -S "$folder" ]; then continue; fi
     echo "error: $folder is a volume, but the data is in $home and would end with this container." >&2
     echo "Mount a volume at $home. To take over the volume of Redis, use the image armazem-redis." >&2
     exit 1

@@ -437,7 +437,6 @@ export const PORTUGUESE = {
   'Stored now: {type}, {size}.': 'Guardado agora: {type}, {size}.',
   'It is too large to be shown whole.': 'É demasiado grande para ser mostrado por inteiro.',
   'removed': 'removido',
-  'unknown': 'desconhecido',
   'This key changes too often': 'Esta chave muda com demasiada frequência',
   'Nothing was saved. Use a Redis client.': 'Nada foi guardado. Use um cliente Redis.',
   'Someone else changed when this key expires': 'Outra pessoa alterou a validade desta chave',

@@ -160,7 +160,8 @@ def test_forms(folder: Folder, text: str, values: dict[str, str], warning: str) 
 @pytest.mark.parametrize(
     "kind, text, values",
     [
-        ("env", "export A = 1 # c\nB=a#b\nC=\nD=x=y,z\nE= # c\n", {"A": "1", "B": "a#b", "C": "", "D": "x=y,z", "E": ""}),
+        ("env", "export A = 1 # c\nB=a#b\nC=\nD=x=y,z\nE= # c\n",
+         {"A": "1", "B": "a#b", "C": "", "D": "x=y,z", "E": ""}),
         ("env", "A=\"x\\ny\\\"\\d\"\nB='x\\n'\nC=\"1\r\n2\" # c\n", {"A": 'x\ny"\\d', "B": "x\\n", "C": "1\n2"}),
         ("env", "A='${HOME}/x'\n", {"A": "${HOME}/x"}),
         ("json", '// c\r{"a": "1", /* d **/ "b": "\\"//2",} // e', {"a": "1", "b": '"//2'}),

@@ -120,10 +120,15 @@ def test_below_a_path(run: Any, fake_server: Any) -> None:
 
 
 def test_behind_a_proxy_that_compresses(run: Any, fake_server: Any, ask: Any, key: str) -> None:
-    proxy = fake_server(b'HTTP/1.1 200 OK\r\nArmazem-Source: store\r\nETag: W/"%s-gzip"\r\nContent-Length: 1\r\n\r\nv' % VERSION.encode())
+    proxy = fake_server(
+        b'HTTP/1.1 200 OK\r\nArmazem-Source: store\r\nETag: W/"%s-gzip"\r\nContent-Length: 1\r\n\r\nv'
+        % VERSION.encode()
+    )
     assert run("get", "k", "--json", "--url", url_of(proxy)).json()["version"] == VERSION
     assert b"\r\nAccept-Encoding: identity\r\n" in proxy.requests[-1]
-    stubborn = fake_server(b"HTTP/1.1 200 OK\r\nArmazem-Source: store\r\nContent-Encoding: gzip\r\nContent-Length: 1\r\n\r\nv")
+    stubborn = fake_server(
+        b"HTTP/1.1 200 OK\r\nArmazem-Source: store\r\nContent-Encoding: gzip\r\nContent-Length: 1\r\n\r\nv"
+    )
     done = run("get", "k", "--url", url_of(stubborn))
     assert done.code == 4 and "compressed" in done.err and not done.out, done
     weak = b'W/"%s"' % ask("put", key, "1").out.strip()

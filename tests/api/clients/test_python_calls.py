@@ -255,7 +255,9 @@ def test_a_write_that_is_only_queued_is_no_success(open_store, fake_server, call
 @pytest.mark.parametrize("status", [200, 204, 302, 307])
 def test_another_web_server_is_never_a_success(open_store, fake_server, server, key, status):
     page = "" if status == 204 else "<html>Back soon</html>"
-    head = f'HTTP/1.1 {status} X\r\nContent-Type: text/html\r\nETag: "5f-1"\r\nLocation: {url_of(server)}/store/{key}\r\n'
+    head = (
+        f'HTTP/1.1 {status} X\r\nContent-Type: text/html\r\nETag: "5f-1"\r\nLocation: {url_of(server)}/store/{key}\r\n'
+    )
     store = open_store(url_of(fake_server(f"{head}Content-Length: {len(page)}\r\n\r\n{page}".encode())))
     for call in (
         lambda: store.get(key),

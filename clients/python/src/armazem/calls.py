@@ -104,7 +104,7 @@ class Calls:
             raise TypeError(f"put_many() takes a dict of keys and values, not {type(values).__name__}.")
         versions: dict[str, str] = {}
         for part in in_parts([put_operation(key, encode(value), ttl, False, {}) for key, value in values.items()]):
-            versions.update(zip((one["key"] for one in part), await self._session.write_each(part)))
+            versions.update(zip((one["key"] for one in part), await self._session.write_each(part), strict=True))
         return versions
 
     async def delete_many(self, keys: Iterable[str]) -> int:

@@ -103,7 +103,7 @@ class Session:
                 _raise_failure(results[0], answer)
 
         await self.transport.request(_batch({"operations": operations}), check=check)
-        pairs = zip(operations, results)
+        pairs = zip(operations, results, strict=True)
         return {one["key"]: self._outcome(one, result) for one, result in pairs if not _has_failed(result)}
 
     async def transact(self, operations: list[Operation], deadline: float | None = None) -> list[Any]:
