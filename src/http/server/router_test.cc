@@ -131,7 +131,7 @@ TEST_F(RouterTest, AnOperationIsAVersionAndAKey) {
   const auto admitted = admit("GET", std::string(operation_path) + "?key=a%2Fb/%26c%3D%2Bd+e=%20f");
   EXPECT_EQ(admitted->slug(), "admitted");
   EXPECT_EQ(admitted->request.operation.text(), operation_path.substr(12));
-  EXPECT_EQ(admitted->request.key->text(), "a/b/&c=+d+e= f");
+  EXPECT_EQ(admitted->request.key->text(), "a/b/&c=+d e= f");
   EXPECT_TRUE(admitted->request.drop_body);
   EXPECT_EQ(slug("HEAD", std::string(operation_path) + "?key=k"), "admitted");
   EXPECT_EQ(slug("OPTIONS", operation_path), "admitted");

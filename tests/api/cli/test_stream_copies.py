@@ -110,7 +110,7 @@ def test_import_from_redis_names_a_stream_that_does_not_fit(start_server: Start,
     with contextlib.closing(RedisServer(tmp_path, "--maxmemory", "100mb")) as redis, redis.connect() as theirs:
         theirs.pipeline([("XADD", name, 1, "f", "v") for name in ("fits", "entry", "group")])
         theirs.pipeline([("XADD", "entry", 2, "f", "v" * 70_000), ("XGROUP", "CREATE", "group", "g" * 1025, 0)])
-        done = finish(start("import", "--url", url_of(target), "--from", redis.url, "--json"))
+        done = finish(start("import", "--url", url_of(target), "--from", redis.url, "--json", "--allow-incomplete"))
     assert (done.code, done.json()["left_out"]) == (3, {"too large": 2})
     with RespConnection(target.redis_address) as ours:
         assert ours("KEYS", "*") == [b"fits"]

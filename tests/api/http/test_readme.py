@@ -15,6 +15,7 @@ VERSION = r"[0-9a-f]{8}-[0-9a-f]{4}-7[0-9a-f]{3}-[0-9a-f]{4}-[0-9a-f]{12}"
 NOT_RUN = {
     "scripts/release.sh --dry-run": "builds for minutes; tests/shipped/packages runs it",
     "sudo apt install ./build/release/0.7.0/armazem_*.deb": "needs root and changes the machine; tests/shipped/packages does it in a fresh system",
+    "sudo cat /var/lib/armazem/api-key": "needs that package; tests/shipped/packages reads the file",
     "./start.sh --redis-port 6379": "takes a fixed port; tests/shipped/start runs it with a free one",
     "./test.sh": "is what runs this test",
     "docker build -f deploy/Dockerfile -t armazem .": "builds for minutes; tests/shipped/docker runs it",

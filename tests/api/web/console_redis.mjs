@@ -153,7 +153,7 @@ await visit('/#/slow', {}, async (/** @type {Page} */ page) => {
   await page.getByRole('link', { name: 'Server', exact: true }).click();
   await until(async () => {
     await redis('-r', '20', 'INCR', 'limit:rui');
-    const row = await page.locator('.commands tr', { hasText: 'INCR' }).allInnerTexts();
+    const row = await page.locator('.commands tr', { hasText: /^INCR/ }).allInnerTexts();
     assert.match(row.join(), /^INCR\s+[1-9][\d.,]*\s*\/s\s+[\d.]+\s*[µm]?s\s+[\d.]+\s*[µm]?s\s+0\s*\/s$/);
   });
   await assertAccessible(page, 'commands');

@@ -60,7 +60,7 @@ def test_an_append_only_folder_is_imported_whole(start_server: Callable[..., Ser
     ours = "armazem redis-server --appendonly yes"
     assert f"`{ours}`" in (ROOT / "docs/use/moving-in.md").read_text("utf-8")
     port = held_port()
-    with typed(f"{ours} --port {port}", tmp_path, "listening"), RespConnection(("127.0.0.1", port)) as loaded:
+    with typed(f"{ours} --port {port}", tmp_path, "Ready to accept"), RespConnection(("127.0.0.1", port)) as loaded:
         loaded("SAVE")
     server = start_server("--redis-port", 0)
     assert run_to_exit("import", "--url", url_of(server), str(tmp_path / "dump.rdb"))[0] == 0

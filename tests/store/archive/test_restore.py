@@ -109,12 +109,12 @@ def test_pruning_removes_only_its_own_old_objects(archive):
 @pytest.mark.parametrize(
     ("arguments", "words"),
     [
-        ("serve --restore-if-empty", "needs --archive"),
+        ("serve --restore-if-empty", "needs --from"),
         ("serve --archive . --store memory", "only the embedded store"),
         ("serve --archive gs://bucket", "s3://BUCKET/PREFIX or a directory"),
         ("serve --archive s3://id:hunter2@bucket/x", "AWS_SECRET_ACCESS_KEY"),
         ("serve --archive . --archive-every 1h", "at most 30s"),
-        ("restore --to x", "needs --archive"),
+        ("restore --to x", "needs --from"),
         ("restore --archive . --to x --at soon", "is not a time"),
     ],
 )

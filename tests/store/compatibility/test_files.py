@@ -49,7 +49,8 @@ def test_an_export_that_was_cut_off_is_noticed(way, start_server, tmp_path):
     for count, line in enumerate(lines):
         for rest in (b"", line[: len(line) // 2]):
             done = way(server, b"".join(lines[:count]) + rest, tmp_path)
-            assert done.code == 6 and b"not a complete export" in done.err, (count, rest, done)
+            why = b"not a complete export" if count or rest else b"is empty"
+            assert done.code == 6 and why in done.err, (count, rest, done)
 
 
 def server_with_keys(name, start_server, tmp_path, hours=1):
