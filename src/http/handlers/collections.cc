@@ -94,13 +94,14 @@ Task<Result<void>> assemble_entries(const Services& services, const Request& req
         break;
       }
       Result<ReadAnswer> found = co_await read_assembled(services, request, entry.key, entry.record, 0,
-                                                         listed_collection_bytes_max, deadline, moment);
+                                                         services.listed_collection_bytes_max(), deadline, moment);
       if (!found) co_return fail(std::move(found.error()));
       entry.record = std::move(found->record).value_or(Record{{}, true, {}, {}, {}});
       entry.value_bytes = has_head(entry.record) ? 0 : entry.record.value.bytes.size();
       co_await others_first(request.turn);
     }
-    bytes += has_head(entry.record) ? listed_collection_bytes_max : entry.value_bytes;  // That much was read of it.
+    bytes += has_head(entry.record) ? services.listed_collection_bytes_max()
+                                    : entry.value_bytes;  // That much was read of it.
   }
   std::erase_if(page.entries, [](const ScanEntry& entry) { return entry.record.tombstone; });
   co_return Result<void>();

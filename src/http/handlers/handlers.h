@@ -3,6 +3,7 @@
 // Thread rule: any loop; a call stays on the loop it came from.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <map>
 #include <optional>
@@ -33,9 +34,6 @@ class WaiterCounts;
 
 namespace armazem::http {
 
-// A list assembles paged collections up to this size, so it does not read 64 MiB of each long queue.
-inline constexpr std::size_t listed_collection_bytes_max = limits::value_bytes_default;
-
 // What the handlers work with. All must outlive the requests. Tests set only what they need.
 struct Services {
   Reader* reader = nullptr;
@@ -51,6 +49,12 @@ struct Services {
   std::size_t value_bytes_max = limits::value_bytes_default;
   std::chrono::milliseconds store_timeout{5'000};
   MarkRestorePoint mark_restore_point = nullptr;
+
+  // A list assembles paged collections up to this size. So it does not read 64 MiB of each long queue, and an import
+  // with the same settings takes each value back.
+  [[nodiscard]] std::size_t listed_collection_bytes_max() const noexcept {
+    return std::min(value_bytes_max, limits::value_bytes_default);
+  }
 };
 
 // ---- store.cc

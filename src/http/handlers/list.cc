@@ -165,7 +165,7 @@ class ListStream final : public BodyStream {
 
   Task<std::optional<Problem>> read_large() {
     if (!query_.parts) {
-      co_return too_large_to_list(*large_, listed_collection_bytes_max,
+      co_return too_large_to_list(*large_, services_.listed_collection_bytes_max(),
                                   "list it with values=parts, as 'armazem export' does since 0.3.0");
     }
     if (stopped_) co_return Problem{"shutting-down", "the server stops; the list is not complete"};
@@ -199,7 +199,7 @@ Task<std::optional<Problem>> answer_page(const Services& services, Request& requ
   const Deadline deadline = Deadline::after(request.begun, services.store_timeout);
   const Result<ListPage> page = co_await read_list_page(services, request, std::move(asked), deadline);
   if (!page) co_return problem_of(page.error());
-  if (auto problem = check_values(request, *page, listed_collection_bytes_max)) co_return problem;
+  if (auto problem = check_values(request, *page, services.listed_collection_bytes_max())) co_return problem;
   if (auto problem = co_await prepare_answer(request, bytes_of(*page))) co_return problem;
   add_list_headers("application/json", response);
   std::string& body = response.body;

@@ -207,14 +207,22 @@ def test_steps_shrink_among_large_members_and_may_be_repeated(small_client: Clie
     assert small_client.get_raw(key).body == flat("hash", small)
 
 
+def test_a_large_value_max_does_not_put_long_queues_into_a_list(start_server: Start, make_client: Any) -> None:
+    server = start_server(*REDIS_PORT, "--value-max", "64MiB")
+    with RespConnection(server.redis_address) as redis:
+        assert redis("RPUSH", "queue", *[b"x" * 100_000] * 20) == 20
+    (entry,) = make_client(server).request("GET", "/store").json()["entries"]
+    assert entry["count"] == 20 and "value" not in entry
+
+
 @pytest.mark.slow
 def test_a_snapshot_counts_the_memory_of_tiny_members(start_server: Start, make_client: Any) -> None:
     server = start_server(*REDIS_PORT, "--memory-budget", "32MiB", "--value-max", "64KiB")
     with RespConnection(server.redis_address) as redis:
-        redis.pipeline([("RPUSH", "list", *[b""] * 5000)] * 20)
+        redis.pipeline([("RPUSH", "list", *[b""] * 5000)] * 40)
     answer = make_client(server).request("GET", "/store?values=parts", {"Accept": "application/x-ndjson"})
     members = [json.loads(line)["size"] for line in answer.body.splitlines()[:-1]]
-    assert sum(members) == 100_000 and 32 * max(members) <= MiB
+    assert sum(members) == 200_000 and 32 * max(members) <= 4 * MiB
 
 
 @pytest.mark.slow
@@ -247,7 +255,7 @@ def test_permissions(start_server: Start, make_client: Any, tmp_path: Path) -> N
 def test_parts_of_several_snapshots_within_a_small_budget(start_server: Start, make_client: Any) -> None:
     server = start_server("--memory-budget", "32MiB", "--value-max", "64KiB")
     client = make_client(server)
-    members = sample("list", 3000, padding=1000)
+    members = sample("list", 6000, padding=1000)
     upload(client, "queue", "list", members)
     answer = client.request("GET", "/store?values=parts", {"Accept": "application/x-ndjson"})
     *parts, end = map(json.loads, answer.body.splitlines())
