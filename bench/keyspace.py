@@ -6,7 +6,6 @@ python3 bench/keyspace.py build/release/bin/armazem OLDER_PROGRAM
 import argparse
 import os
 import statistics
-import subprocess
 import sys
 import tempfile
 import time

@@ -5,7 +5,7 @@ import os
 import subprocess
 from pathlib import Path
 
-from cluster import operator_settings, rabbitmq, redis, redundancy, redundancy_checks
+from cluster import operator_settings, rabbitmq, redis, redundancy_checks
 from cluster.component import Component, Tier, base_environment
 from cluster.ports import LOOPBACK
 from cluster.settings import ROOT, write_private

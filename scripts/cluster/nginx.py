@@ -1,5 +1,4 @@
 """NGINX: the address for clients, in front of all API processes."""
-import contextlib
 import http.client
 import os
 import resource

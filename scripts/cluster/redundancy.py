@@ -13,7 +13,6 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
 from cluster import configuration
-from cluster.component import base_environment
 from cluster.waiting import SCALE
 
 DOCTOR = ("doctor", "--redundancy", "--json", "--timeout", f"{5 * SCALE}s")

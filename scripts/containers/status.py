@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-import os
 from functools import partial
 
-from cluster import checksums, redundancy, redundancy_checks, spare_standby
+from cluster import checksums, redundancy, spare_standby
 from cluster.archive import state as archive_state
 from cluster.backup import dead_letter_risks
 from cluster.status import print_conditions

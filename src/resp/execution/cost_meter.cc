@@ -176,8 +176,9 @@ bool CostMeter::claim(MemoryShare* share, std::size_t bytes) noexcept {
   if (!goes_on()) return false;
   exceeded_ = Exceeded::memory;
   shortage_ = {share, bytes};
-  if (share == limits_.answer_share && share->can_never_fit())
-    detail_ = ". Read smaller ranges, or use HSCAN, SSCAN or ZSCAN";
+  const bool is_for_answer =
+      share == limits_.answer_share || memory_of_[static_cast<std::size_t>(Memory::answer)] > bytes / 3;
+  if (is_for_answer && share->can_never_fit()) detail_ = ". Read smaller ranges, or use HSCAN, SSCAN or ZSCAN";
   const NoRoom refusal = share->refusal();
   // A limit below the maximum is what the command's other share has left over.
   const MemoryShare* const other = share == limits_.answer_share ? limits_.command_share : limits_.answer_share;

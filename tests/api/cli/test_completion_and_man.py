@@ -37,8 +37,13 @@ def complete(script, tmp_path):
 
 
 def flags_of(command):
-    """Those that --help shows."""
-    done = subprocess.run([binary(), *command.split(), "--help"], env=child_environment(), stdout=subprocess.PIPE, text=True)
+    """Those that --help shows, or --help-all where the command has it."""
+    shown = flags_in_help(command, "--help")
+    return flags_in_help(command, "--help-all") - {"--help-all"} if "--help-all" in shown else shown
+
+
+def flags_in_help(command, flag):
+    done = subprocess.run([binary(), *command.split(), flag], env=child_environment(), stdout=subprocess.PIPE, text=True)
     options = done.stdout.split("\nExamples:")[0]
     return set(re.findall(r"^ +(?:-h,)?(--[a-z-]+)", options, re.M))
 

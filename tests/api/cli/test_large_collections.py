@@ -250,7 +250,7 @@ def test_a_server_with_a_lower_limit_takes_all_whose_members_fit(source: Server,
 
 
 @contextlib.contextmanager
-def rotating_list(server: Server) -> Iterator[None]:
+def rotating_list(server: Server, count: int = LARGE) -> Iterator[None]:
     stop = threading.Event()
 
     def rotate(redis: RespConnection) -> None:
@@ -258,7 +258,7 @@ def rotating_list(server: Server) -> Iterator[None]:
             redis("LMOVE", "q", "q", "LEFT", "RIGHT")
 
     with RespConnection(server.redis_address) as redis:
-        fill(redis, "q", "list", LARGE)
+        fill(redis, "q", "list", count)
         writer = threading.Thread(target=rotate, args=(redis,))
         writer.start()
         try:
@@ -268,9 +268,9 @@ def rotating_list(server: Server) -> Iterator[None]:
             writer.join()
 
 
-def is_rotation(elements: list[str]) -> bool:
+def is_rotation(elements: list[str], count: int = LARGE) -> bool:
     first = int(elements[0][:7])
-    return elements == [member((first + i) % LARGE).decode() for i in range(LARGE)]
+    return elements == [member((first + i) % count).decode() for i in range(count)]
 
 
 def test_an_export_of_a_busy_list_is_of_one_moment(target: Server) -> None:
@@ -282,13 +282,13 @@ def test_an_export_of_a_busy_list_is_of_one_moment(target: Server) -> None:
 
 def test_a_busy_list_that_needs_several_snapshots_is_whole_or_an_error(start_server: Start) -> None:
     server = start_server(*OPTIONS, "--memory-budget", "32MiB")
-    with rotating_list(server):
+    with rotating_list(server, 2 * LARGE):
         done = command("get", server, "q")
     if done.code == 0:
-        assert is_rotation(done.json())
+        assert is_rotation(done.json(), 2 * LARGE)
     else:
         assert (done.code, done.out, "has changed while it was read" in done.err) == (4, "", True), done
-    assert is_rotation(json.loads(output("get", server, "q")))
+    assert is_rotation(json.loads(output("get", server, "q")), 2 * LARGE)
 
 
 # ---- A server that gives up a collection.

@@ -1,6 +1,8 @@
 """Bad input gets a clear error, changes nothing, and takes a bounded amount of memory."""
 
 import socket
+import threading
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -161,20 +163,21 @@ def test_memory_is_counted_as_bytes_arrive(start_server: Start, connect_redis: C
 def test_unfinished_commands_cannot_take_all_memory(start_server: Start, connect_redis: Connect) -> None:
     server = start_server(*REDIS_PORT, "--memory-budget", "32MiB")
     senders, wire = [connect_redis(server) for _ in range(12)], encode("EXISTS", b"x" * 3 * MiB)
-    for sender in senders:
+    may_finish = threading.Event()
+
+    def ask(sender: RespConnection) -> object:
         sender.send(wire[:-1])
-    until(lambda: held_bytes(server.address) >= 8 * MiB, 20, "the bytes are counted")
-    assert connect_redis(server)("SET", "small", "1") == "OK"
-    assert held_bytes(server.address) <= 16 * MiB
-    answers = []
-    for sender in senders:
+        assert may_finish.wait(60)
         sender.send(wire[-1:])
-        answers.append(sender.read())
-        assert sender("GET", "small") == b"1"
-    refused = [answer for answer in answers if answer != 0]
-    assert refused
-    for answer in refused:
-        assert_error(answer, "OOM", "--memory-budget")
+        return sender.read()
+
+    with ThreadPoolExecutor(len(senders)) as pool:
+        answers = pool.map(ask, senders)
+        until(lambda: fetch_metrics(server.address).value("armazem_memory_waiting_requests") > 0, 20, "some to wait")
+        assert connect_redis(server)("SET", "small", "1") == "OK"
+        assert 3 * MiB <= held_bytes(server.address) <= 32 * MiB
+        may_finish.set()
+        assert list(answers) == [0] * len(senders)
 
 
 def test_a_command_has_its_time_but_an_idle_connection_stays(start_server: Start, connect_redis: Connect) -> None:
@@ -191,7 +194,7 @@ def test_what_waits_for_exec_is_counted(start_server: Start, connect_redis: Conn
     server = start_server(*REDIS_PORT, "--memory-budget", "32MiB")
     redis = connect_redis(server)
     assert redis("MULTI") == "OK"
-    answers = [redis("SET", "k", b"x" * 100_000) for _ in range(200)]
+    answers = [redis("SET", "k", b"x" * 100_000) for _ in range(400)]
     assert any(is_error(answer, "OOM") for answer in answers)
     assert_error(redis("EXEC"), "EXECABORT")
     until(lambda: held_bytes(server.address) == 0, 10, "all is given back")

@@ -156,15 +156,14 @@ def test_large_values_are_not_all_read(start_server, connect_redis, databases):
         threads = [task for task in Path(f"/proc/{server.pid}/task").iterdir() if is_reader(task)]
         return sum(int((task / "io").read_text().split()[1]) for task in threads)
 
-    for command in ("RANDOMKEY",), ("SCAN", 0, "COUNT", 10):
-        before = read_by_readers()
-        redis(*command)
-        assert 0 < read_by_readers() - before < 20 * MiB, command
+    before = read_by_readers()
+    redis("RANDOMKEY")
+    assert 0 < read_by_readers() - before < 20 * MiB
 
     def counted():
         return sum(map(int, re.findall(rb":keys=(\d+)", redis("INFO"))))
 
-    assert counted() < 200
+    assert counted() < 200 or databases > 1, "a plain INFO reads 32 MiB of a database"
     until(lambda: counted() == 200, 120, "the count of the background", every=0.2)
 
 

@@ -10,7 +10,17 @@ from support.api_keys import create
 from support.client import Client
 from support.metrics import fetch_metrics
 from support.resp import NULL, RespConnection, encode
-from support.resp_checks import REDIS_PORT, Connect, Start, assert_error, fill, log_lines, scan_pages, signed_in, store_timeouts
+from support.resp_checks import (
+    REDIS_PORT,
+    Connect,
+    Start,
+    assert_error,
+    fill,
+    log_lines,
+    scan_pages,
+    signed_in,
+    store_timeouts,
+)
 from support.server import Server
 from support.wait import SCALE, until
 

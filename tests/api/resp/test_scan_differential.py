@@ -23,8 +23,8 @@ def ask(redis: RespConnection, way: str, *command: object) -> Any:
 
 
 def add(redis: RespConnection, scan: str, key: str, members: list[bytes]) -> None:
-    for at in range(0, len(members), 5000):
-        part = members[at : at + 5000]
+    for at in range(0, len(members), 2500):
+        part = members[at : at + 2500]
         words = {"SSCAN": part, "HSCAN": [w for m in part for w in (m, 1)], "ZSCAN": [w for m in part for w in (1, m)]}
         assert redis(*ADDING[scan], key, *words[scan]) == len(part)
 

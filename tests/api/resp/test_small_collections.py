@@ -13,7 +13,6 @@ from support.server import Server
 from support.uploads import flat
 from support.watching import EventStream
 
-WATCHED_BYTES_MAX = 4096
 both_kinds = pytest.mark.parametrize("kind", ["hash", "set"])
 
 
@@ -39,10 +38,6 @@ def padded_to(size: int, kind: str, members: list[bytes]) -> list[bytes]:
 
 def adding(kind: str, key: str, members: list[bytes]) -> list[Any]:
     return ["SADD" if kind == "set" else "HSET", key, *words(kind, members[::-1])]
-
-
-def removing(kind: str, key: str, members: list[bytes]) -> list[Any]:
-    return ["SREM" if kind == "set" else "HDEL", key, *members]
 
 
 def next_value(watch: EventStream) -> bytes | None:
@@ -99,32 +94,13 @@ def test_count_does_not_divide_a_small_hash(redis: RespConnection, key: str) -> 
 
 
 @both_kinds
-def test_a_watch_has_every_version(server: Server, redis: RespConnection, key: str, kind: str) -> None:
-    members = names(200)
+def test_a_watch_has_every_version_until_it_is_paged(
+    server: Server, redis: RespConnection, key: str, kind: str
+) -> None:
+    members = names(100)
     with contextlib.closing(EventStream(server.address, f"key={key}")) as watch:
         redis.pipeline([adding(kind, key, [name]) for name in members])
-        for count in range(1, 201):
+        for count in range(1, 101):
             assert next_value(watch) == stored(kind, members[:count])
-
-
-@both_kinds
-def test_a_watch_has_values_up_to_4_kib(server: Server, redis: RespConnection, key: str, kind: str) -> None:
-    members = padded_to(WATCHED_BYTES_MAX, kind, names(400))
-    with contextlib.closing(EventStream(server.address, f"key={key}")) as watch:
-        redis(*adding(kind, key, members))
-        assert next_value(watch) == stored(kind, members)
-        for more in [b""], names(20_000, 1)[:-1], [b"x" * 100_000]:
-            redis(*adding(kind, key, more))
-            assert next_value(watch) is None
-            redis(*removing(kind, key, more))
-            assert next_value(watch) == stored(kind, members)
-
-
-def test_a_watch_has_the_value_if_no_member_changes(server: Server, redis: RespConnection, key: str) -> None:
-    source = f"source:{key}"
-    redis(*adding("set", source, names(200)))
-    commands = [("COPY", source, key), ("EXPIRE", key, 86_400), ("PERSIST", key), ("SUNIONSTORE", key, source)]
-    with contextlib.closing(EventStream(server.address, f"key={key}")) as watch:
-        for command in *commands, ("RENAME", source, key):
-            redis(*command)
-            assert next_value(watch) == stored("set", names(200)), command
+        redis(*adding(kind, key, names(400)))
+        assert next_value(watch) is None

@@ -20,7 +20,8 @@ DOCKER = '#!/bin/sh\ncase "$1 $2" in "info --format") echo 2 17179869184 ;; *) e
 
 
 def settings_of(command):
-    return set(re.findall(r"^  --([a-z-]+)", run_to_exit(command, "--help")[1], re.MULTILINE)) - {"config"}
+    usage = run_to_exit(command, "--help-all")[1]
+    return set(re.findall(r"^  --([a-z-]+)", usage, re.MULTILINE)) - {"config", "help-all"}
 
 
 def test_every_setting_of_the_program_is_passed_on_or_refused():
