@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25...4.4)
+cmake_minimum_required(VERSION 4.4)
 project(armazem VERSION 0.7.0 LANGUAGES C CXX ASM
         DESCRIPTION "A durable key-value store with a REST API, from one binary to a cluster")
 

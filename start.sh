@@ -11,6 +11,7 @@ Usage: ./start.sh [--port N] [--redis-port N] [--listen ADDRESS] [--data DIR] [m
        ./start.sh --docker  [its own options: ./start.sh --docker --help]
 
 Installs missing packages (Debian), builds Armazém if needed, and serves the REST API in the foreground until Ctrl-C.
+The build needs GCC 16 and CMake 4.4. scripts/toolchain.sh installs them.
 
   --port N          port to listen on (default 8000)
   --redis-port N    also speak the Redis protocol, on this port (usually 6379)

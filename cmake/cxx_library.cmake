@@ -26,14 +26,16 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   add_link_options("--gcc-install-dir=${gcc_folder}")
 endif()
 
-set(cxx_library_folder lib/armazem)
-set(CMAKE_BUILD_RPATH "${CMAKE_BINARY_DIR}/${cxx_library_folder}")
+set(cxx_library_folder lib/armazem/gcc)  # One level higher, CPack would take them for libraries of the system.
 set(CMAKE_INSTALL_RPATH "$ORIGIN/../${cxx_library_folder}")
-file(MAKE_DIRECTORY "${CMAKE_BUILD_RPATH}")
+# Otherwise CMake pads the path with empty entries, and the loader would search the current directory.
+set(CMAKE_BUILD_WITH_INSTALL_RPATH ON)
+set(copies "${CMAKE_BINARY_DIR}/${cxx_library_folder}")
+file(MAKE_DIRECTORY "${copies}")
 foreach(name IN ITEMS libstdc++.so.6 libgcc_s.so.1)
   ask_gcc(library -print-file-name=${name})
   # A running program may have the last copy mapped, so that must not be overwritten.
   execute_process(COMMAND "${CMAKE_STRIP}" --strip-unneeded -o "${CMAKE_BINARY_DIR}/${name}" "${library}" COMMAND_ERROR_IS_FATAL ANY)
-  file(RENAME "${CMAKE_BINARY_DIR}/${name}" "${CMAKE_BUILD_RPATH}/${name}")
-  list(APPEND cxx_libraries "${CMAKE_BUILD_RPATH}/${name}")
+  file(RENAME "${CMAKE_BINARY_DIR}/${name}" "${copies}/${name}")
+  list(APPEND cxx_libraries "${copies}/${name}")
 endforeach()

@@ -11,6 +11,7 @@ find_package(prometheus-cpp REQUIRED)
 find_package(CURL 7.88 REQUIRED)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(ARMAZEM_ZSTD REQUIRED IMPORTED_TARGET libzstd)
+pkg_check_modules(ARMAZEM_ISAL REQUIRED IMPORTED_TARGET libisal)  # It computes CRC-32C.
 find_path(ARMAZEM_ROCKSDB_INCLUDE rocksdb/db.h REQUIRED)
 find_library(ARMAZEM_ROCKSDB_LIBRARY rocksdb REQUIRED)
 
@@ -50,15 +51,9 @@ if(ARMAZEM_CLUSTER_DRIVERS)
   target_link_libraries(armazem_rabbitmq_driver INTERFACE PkgConfig::ARMAZEM_RABBITMQ)
 endif()
 
-# Depending on how toml++ was installed, it has a file for pkg-config or only one for CMake.
+pkg_check_modules(ARMAZEM_TOML REQUIRED IMPORTED_TARGET tomlplusplus)
 add_library(armazem_toml INTERFACE)
-pkg_check_modules(ARMAZEM_TOML IMPORTED_TARGET tomlplusplus)
-if(ARMAZEM_TOML_FOUND)
-  target_link_libraries(armazem_toml INTERFACE PkgConfig::ARMAZEM_TOML)
-else()
-  find_package(tomlplusplus REQUIRED)
-  target_link_libraries(armazem_toml INTERFACE tomlplusplus::tomlplusplus)
-endif()
+target_link_libraries(armazem_toml INTERFACE PkgConfig::ARMAZEM_TOML)
 
 # The build of Lua as C++: with the one as C, an error in a script would skip our destructors.
 # It is linked statically, so that src/resp/scripts/string_table.cc can replace one of its functions.

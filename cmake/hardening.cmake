@@ -23,6 +23,12 @@ endif()
 if(ARMAZEM_SANITIZE)
   target_compile_options(armazem_flags INTERFACE -fsanitize=${ARMAZEM_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
   target_link_options(armazem_flags INTERFACE -fsanitize=${ARMAZEM_SANITIZE})
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    # The instrumentation causes false warnings, and the release build gives the true ones.
+    target_compile_options(armazem_flags INTERFACE -w)
+    # A shared runtime must be the first library, but some tests preload another.
+    target_link_options(armazem_flags INTERFACE -static-libasan -static-libtsan -static-libubsan)
+  endif()
 else()
   target_compile_options(armazem_flags INTERFACE
     -fstack-protector-strong -fstack-clash-protection -ftrivial-auto-var-init=zero

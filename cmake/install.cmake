@@ -11,7 +11,10 @@ function(install_output file destination command)
   install(FILES "${made}/${file}" DESTINATION "${destination}")
 endfunction()
 
-install(TARGETS armazem armazem-bench)
+# The image has only this component.
+install(TARGETS armazem armazem-bench COMPONENT programs)
+install(FILES ${cxx_libraries} DESTINATION ${cxx_library_folder} COMPONENT programs)
+install(FILES "${package}/copyright.libstdc++" DESTINATION "${CMAKE_INSTALL_DOCDIR}" COMPONENT programs)
 set(program "\"$<TARGET_FILE:armazem>\"")
 install_output(armazem.1.gz "${CMAKE_INSTALL_MANDIR}/man1" "${program} man COMMAND gzip -9n")
 install_output(armazem share/bash-completion/completions "${program} completion bash")

@@ -2,6 +2,8 @@
 # this.) The classic builder works, too. The stage 'runtime' has everything except the program.
 # With --target redis, it builds armazem-redis, which stands in for the image of Redis (docs/use/replace-redis.md).
 ARG BASE=debian:bookworm-slim
+# The stage 'tools' takes /bin/micromamba from this image, to install GCC and CMake from conda-forge.
+ARG MICROMAMBA=mambaorg/micromamba:2.9.0
 # The program is compiled in this stage or image. One that adds a filled ccache to the stage 'tools' saves most of the time.
 ARG TOOLS=tools
 ARG VERSION=0.7.0
@@ -24,10 +26,16 @@ EXPOSE 6379 8000
 HEALTHCHECK --interval=10s --timeout=20s --start-period=30s CMD ["armazem", "health"]
 ENTRYPOINT ["armazem-entry"]
 
+FROM ${MICROMAMBA} AS micromamba
+
 FROM ${BASE} AS tools
 SHELL ["/bin/bash", "-o", "pipefail", "-c"]
-COPY scripts/packages.sh /source/scripts/packages.sh
-RUN . /source/scripts/packages.sh && need_packages build
+COPY --from=micromamba /bin/micromamba /usr/local/bin/
+COPY scripts/packages.sh scripts/toolchain.sh /source/scripts/
+ENV PATH=/opt/bin:$PATH
+RUN . /source/scripts/packages.sh && need_packages ca-certificates && /source/scripts/toolchain.sh /opt && need_packages build
+# This Node.js would not trust the authorities that BASE has added.
+ENV NODE_EXTRA_CA_CERTS=/etc/ssl/certs/ca-certificates.crt
 
 FROM ${TOOLS} AS build
 WORKDIR /source
@@ -40,11 +48,13 @@ COPY src src
 # One compiler for each 1.5 GB of memory: Docker Desktop often has many cores and little memory.
 RUN jobs=$(awk '/^MemTotal/ { print int($2 / 1500000) }' /proc/meminfo) \
  && export CMAKE_BUILD_PARALLEL_LEVEL=$((jobs < 1 ? 1 : jobs < $(nproc) ? jobs : $(nproc))) \
- && cmake --preset package -DARMAZEM_SWAGGER_UI=OFF && cmake --build build/package --target armazem
+ && cmake --preset release -DARMAZEM_TESTS=OFF -DARMAZEM_BENCH=OFF -DARMAZEM_SWAGGER_UI=OFF \
+ && cmake --build build/release --target armazem
 COPY docs docs
+COPY deploy/package/copyright.libstdc++ deploy/package/
 ARG COMMIT
-RUN cmake --preset package -DARMAZEM_SWAGGER_UI=ON -DARMAZEM_COMMIT=$COMMIT \
- && cmake --build build/package --target armazem && strip build/package/bin/armazem build/package/bin/armazem-bench
+RUN cmake -B build/release -DARMAZEM_SWAGGER_UI=ON -DARMAZEM_COMMIT=$COMMIT && cmake --build build/release --target armazem \
+ && cmake --install build/release --component programs --strip --prefix /programs
 
 FROM libraries AS redis
 # Services run `sh -c 'redis-server …'`, where dash would keep SIGTERM from the server.
@@ -56,7 +66,9 @@ RUN for name in redis valkey; do \
  && apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends redis-tools \
  && rm -rf /var/lib/apt/lists/* /var/cache/apt/*.bin /var/cache/apt/archives/*.deb /var/lib/redis \
  && install -d -o redis -g redis -m 1777 /data && ln -sf bash /bin/sh
-COPY --from=build /source/build/package/bin/armazem /usr/local/bin/
+COPY --from=build /programs/bin/armazem /usr/local/bin/
+COPY --from=build /programs/lib /usr/local/lib
+COPY --from=build /programs/share /usr/local/share
 COPY deploy/redis-image/docker-entrypoint.sh /usr/local/bin/
 COPY deploy/redis-image/bitnami.sh /opt/bitnami/scripts/advice.sh
 RUN ["redis-server", "--version"]
@@ -73,7 +85,7 @@ CMD ["redis-server"]
 
 # The last stage is the default.
 FROM runtime
-COPY --from=build /source/build/package/bin/armazem /source/build/package/bin/armazem-bench /usr/local/bin/
+COPY --from=build /programs /usr/local
 COPY deploy/single-server.sh /usr/local/bin/armazem-single
 COPY deploy/entry.sh /usr/local/bin/armazem-entry
 # Fails the build if a library is missing.

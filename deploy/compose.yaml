@@ -1,5 +1,5 @@
 # The whole system in containers. ./start.sh --docker writes the configuration and secrets that this file mounts, and
-# sets its variables. docs/cluster/containers.md explains how to call Compose by hand. Works with Compose v2 and 1.29.
+# sets its variables. docs/cluster/containers.md explains how to call Compose by hand. It needs Compose 2 or later.
 #
 # Every container runs as the unprivileged user who owns the data directory. Some addresses are fixed: Redis Cluster
 # needs them to form again after a restart, and some clients of HAProxy resolve names only once.
@@ -15,7 +15,7 @@ x-service: &service
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-  pids_limit: 512  # Compose v2 refuses it together with limits under 'deploy', and 1.29 has no 'pids' there
+  pids_limit: 512  # Compose refuses it together with limits under 'deploy'.
   logging: {driver: json-file, options: {max-size: 10m, max-file: "3"}}
 
 x-armazem: &armazem

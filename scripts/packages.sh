@@ -2,10 +2,11 @@
 #
 # need_packages PURPOSE… installs missing packages, or lists them on systems without apt.
 
-build_packages="g++ cmake ninja-build pkg-config git ca-certificates gzip
+build_packages="libc6-dev binutils ninja-build pkg-config git ca-certificates gzip
   libboost1.81-dev libboost-json1.81-dev librocksdb-dev libssl-dev zlib1g-dev
   prometheus-cpp-dev libspdlog-dev libfmt-dev libcli11-dev libtomlplusplus-dev
-  libpq-dev libhiredis-dev librabbitmq-dev liblua5.1-0-dev libjemalloc-dev libcurl4-openssl-dev libzstd-dev liblzf-dev"
+  libpq-dev libhiredis-dev librabbitmq-dev liblua5.1-0-dev libjemalloc-dev libcurl4-openssl-dev libzstd-dev liblzf-dev
+  libisal-dev"
 fast_build_packages="ccache mold"
 # For ./test.sh without arguments. Its cluster has a single PostgreSQL server, so it needs neither Patroni nor etcd.
 quick_test_packages="libgtest-dev libgmock-dev python3 python3-pytest python3-pytest-xdist curl openssl strace patch libfaketime
@@ -20,7 +21,7 @@ package_packages="dpkg-dev file patchelf python3"
 package_test_packages="debootstrap lintian ruby-sidekiq iproute2 keepalived"
 # Shared libraries that the program needs at run time (of build_packages).
 runtime_packages="libboost-json1.81.0 librocksdb7.8 libssl3 zlib1g libprometheus-cpp-core1.0 libspdlog1.10 libfmt9 libpq5
-  libhiredis0.14 librabbitmq4 libtomlplusplus3 libjemalloc2 libcurl4 libzstd1 liblzf1 ca-certificates"
+  libhiredis0.14 librabbitmq4 libtomlplusplus3 libjemalloc2 libcurl4 libzstd1 liblzf1 libisal2 ca-certificates"
 # The servers of ./start.sh --cluster, and Python to start them.
 cluster_packages="python3 rabbitmq-server redis-server postgresql patroni python3-psycopg2 python3-etcd etcd-server
   haproxy nginx-light pgbackrest curl"
@@ -43,7 +44,7 @@ machines_packages="iproute2 util-linux procps tcpdump nftables keepalived ruby-s
 if [ "$(. /etc/os-release 2>/dev/null; echo "${VERSION_CODENAME:-}")" != bookworm ]; then
   build_packages=${build_packages//1.81-dev/-dev}
   runtime_packages="libboost-json1.83.0 librocksdb9.10 libssl3t64 zlib1g libprometheus-cpp-core1.0 libspdlog1.15 libfmt10 libpq5
-    libhiredis1.1.0 librabbitmq4 libtomlplusplus3 libjemalloc2 libcurl4t64 libzstd1 liblzf1 ca-certificates"
+    libhiredis1.1.0 librabbitmq4 libtomlplusplus3 libjemalloc2 libcurl4t64 libzstd1 liblzf1 libisal2 ca-certificates"
 fi
 
 is_installed() { [ "$(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null)" = installed ]; }
@@ -55,13 +56,51 @@ missing_of() {
 
 as_root() { if [ "$(id -u)" -eq 0 ]; then "$@"; else sudo "$@"; fi; }
 
+# is_at_least VERSION FOUND
+is_at_least() { [ -n "$2" ] && [ "$(printf '%s\n' "$1" "$2" | sort -V | head -n 1)" = "$1" ]; }
+
+# Debian has neither, so this can only say how to get them.
+require_toolchain() {
+  local gcc cmake
+  gcc=$("${CXX:-c++}" -dumpfullversion 2>/dev/null) || true
+  cmake=$(cmake --version 2>/dev/null | sed -n 's/^cmake version //p') || true
+  is_at_least 16 "$gcc" && is_at_least 4.4 "$cmake" && return 0
+  cat >&2 <<EOT
+The build needs GCC 16 and CMake 4.4. This system has GCC ${gcc:-(none)} and CMake ${cmake:-(none)}.
+To get both from conda-forge, install micromamba (https://mamba.readthedocs.io), run these, and try again:
+
+  scripts/toolchain.sh ~/armazem-tools
+  export PATH=~/armazem-tools/bin:\$PATH
+
+Or build with Docker, which needs neither: docker build -f deploy/Dockerfile -t armazem .
+EOT
+  return 1
+}
+
+# Debian 12 has only Compose 1.29.
+need_compose() {
+  [ -z "${ARMAZEM_SKIP_INSTALL:-}" ] && ! docker compose version >/dev/null 2>&1 || return 0
+  local folder
+  folder=$(mktemp -d)
+  micromamba create --yes --quiet --override-channels --channel conda-forge --prefix "$folder/compose" docker-compose >&2 &&
+    as_root install -D "$folder/compose/bin/docker-compose" /usr/local/lib/docker/cli-plugins/docker-compose
+  local status=$?
+  rm -rf "$folder"
+  return $status
+}
+
 need_packages() {
+  if [[ " $* " == *" build "* && -z ${ARMAZEM_SKIP_INSTALL:-} ]]; then require_toolchain || return 1; fi
+  need_debian_packages "$@" || return 1
+  if [[ " $* " == *" docker "* ]]; then need_compose; fi
+}
+
+need_debian_packages() {
   local wanted="" purpose missing
   for purpose in "$@"; do
     case $purpose in
       build) wanted+=" $build_packages $fast_build_packages"; command -v npm >/dev/null || wanted+=" npm" ;;
       quick-test) wanted+=" $quick_test_packages" ;;
-      sanitizers) ;;  # GCC has them.
       fuzz) wanted+=" $fuzz_packages" ;;
       test) wanted+=" $test_packages"; command -v npm >/dev/null || wanted+=" npm" ;;
       lint) wanted+=" $lint_packages"; command -v npm >/dev/null || wanted+=" npm" ;;
@@ -69,8 +108,7 @@ need_packages() {
       # Docker's own packages conflict with Debian's, so keep an existing engine.
       docker)
         wanted+=" $docker_test_packages"
-        command -v dockerd >/dev/null || wanted+=" $docker_packages"
-        docker compose version >/dev/null 2>&1 || command -v docker-compose >/dev/null || wanted+=" docker-compose" ;;
+        command -v dockerd >/dev/null || wanted+=" $docker_packages" ;;
       load) wanted+=" $load_packages" ;;
       package) wanted+=" $package_packages" ;;
       package-test) wanted+=" $package_packages $package_test_packages" ;;

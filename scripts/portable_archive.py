@@ -14,7 +14,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from sbom import ROOT, compiled_in, output, package_of
+from sbom import OF_GCC, ROOT, compiled_in, output, package_of
 
 
 def add_program(program: Path, tree: Path) -> None:
@@ -29,6 +29,9 @@ def add_libraries(programs: list[Path], tree: Path) -> set[str]:
     packages = set()
     for name, path in set(re.findall(r"(\S+) => (/\S+)", output("ldd", *programs))):
         real = str(Path(path).resolve())
+        if name in OF_GCC:
+            shutil.copy(real, tree / "lib" / name)
+            continue
         package = package_of([real, real.removeprefix("/usr")])
         if package.partition(":")[0] != "libc6":
             shutil.copy(real, tree / "lib" / name)
@@ -40,6 +43,7 @@ def add_licences(packages: set[str], build: Path, tree: Path) -> None:
     folder = tree / "licences"
     shutil.copy(ROOT / "LICENSE", tree)
     shutil.copytree("/usr/share/common-licenses", folder / "common-licenses")  # Debian's files refer to these texts.
+    shutil.copy(ROOT / "deploy/package/copyright.libstdc++", folder / "libstdc++")
     for package in packages:
         name = package.partition(":")[0]
         shutil.copy(f"/usr/share/doc/{name}/copyright", folder / name)

@@ -52,15 +52,14 @@ if [ -z "$dry_run" ]; then
   unset GIT_DIR GIT_WORK_TREE GIT_INDEX_FILE
   cd build/tagged
 fi
-cmake --preset package >/dev/null
-cmake --build --preset package
+# It is compiled as for the tests, so ccache has the objects that they have tested.
+cmake --preset release --fresh -B build/package -DARMAZEM_TESTS=OFF -DARMAZEM_BENCH=OFF >/dev/null
+cmake --build build/package --target armazem
 rm -rf "$into"
 mkdir -p "$into"
 
-# What we ship must need and contain the distribution's C++ library, also if a newer compiler has installed its own.
-mkdir -p build/package/runtime
-ln -sf "$(dpkg -L libstdc++6 | grep '/libstdc++\.so\.6\.[0-9.]*$')" build/package/runtime/libstdc++.so.6
-LD_LIBRARY_PATH=$PWD/build/package/runtime:/usr/lib/$(/usr/bin/c++ -print-multiarch)
+# The tools below must see the libraries that a user has: our C++ library, and Debian's others.
+LD_LIBRARY_PATH=$PWD/build/package/lib/armazem/gcc:/usr/lib/$(dpkg-architecture --query DEB_HOST_MULTIARCH)
 export LD_LIBRARY_PATH
 (cd build/package && cpack -B "$into")
 rm -rf "$into/_CPack_Packages"

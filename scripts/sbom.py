@@ -4,9 +4,10 @@
 Usage: scripts/sbom.py VERSION PROGRAM… >armazem.cdx.json
 
 The libraries and their versions come from ldd, dpkg and the list below; Swagger UI, which the program contains, from
-web/package.json.
+web/package.json. libstdc++ and libgcc are those of the compiler.
 """
 import json
+import os
 import re
 import subprocess
 import sys
@@ -15,6 +16,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parent.parent
 # A file of each library that is linked statically or has only headers. ldd does not show these.
 COMPILED_IN = ("/usr/include/lua5.1/lua.h", "/usr/include/boost/version.hpp", "/usr/include/CLI/CLI.hpp")
+OF_GCC = ("libstdc++.so.6", "libgcc_s.so.1")  # They are shipped with the program, and belong to no package of Debian.
 
 
 def output(*command):
@@ -24,6 +26,8 @@ def output(*command):
 def libraries(program):
     """The files that the dynamic linker loads, by the names under which dpkg may know them."""
     for path in re.findall(r"(/\S+) \(0x", output("ldd", program)):
+        if Path(path).name in OF_GCC:
+            continue
         real = str(Path(path).resolve())
         yield real, real.removeprefix("/usr")  # older packages install into /lib, which is a link to /usr/lib
 
@@ -56,6 +60,10 @@ def main():
     packages = {package_of(names) for program in programs for names in libraries(program)}
     packages |= compiled_in()
     components = [component(package, release) for package in sorted(packages)]
+    gcc = output(os.environ.get("CXX", "c++"), "-dumpfullversion").strip()
+    for name in "libstdc++", "libgcc":
+        purl = f"pkg:generic/{name.replace('+', '%2B')}@{gcc}"
+        components.append({"type": "library", "bom-ref": purl, "name": name, "version": gcc, "purl": purl})
     for name, pinned in json.loads((ROOT / "web/package.json").read_text())["dependencies"].items():
         purl = f"pkg:npm/{name}@{pinned}"
         components.append({"type": "library", "bom-ref": purl, "name": name, "version": pinned, "purl": purl})

@@ -124,7 +124,7 @@ def check_ports(deployment, containers):
 
 
 def check_changes(before, deployment, containers):
-    """With another list of files, Compose 1.29 replaces all containers, the nodes of the store at the same moment. And
+    """With another list of files, Compose may replace the nodes of the store at the same moment. And
     running containers do not read their settings again."""
     if not before or not any(one["state"] in ("running", "restarting", "paused") for one in containers):
         return
@@ -139,7 +139,7 @@ def check_changes(before, deployment, containers):
 
 def get_images(deployment):
     of_store = f"{deployment.choices.store.upper()}_IMAGE"
-    unwanted = {"BASE_IMAGE", "COCKROACH_IMAGE", "POSTGRES_IMAGE"} - {of_store}
+    unwanted = {"BASE_IMAGE", "MICROMAMBA_IMAGE", "COCKROACH_IMAGE", "POSTGRES_IMAGE"} - {of_store}
     for variable, name in deployment.images().items():
         if variable in unwanted or compose.has_image(name):
             continue
@@ -172,8 +172,10 @@ def build_server_image(deployment, ready):
         subprocess.run(["docker", "tag", ready, deployment.variables()["ARMAZEM_IMAGE"]], check=True, timeout=60)
         return
     version = next(line.split()[2] for line in (ROOT / "CMakeLists.txt").read_text().splitlines() if line.startswith("project("))
+    micromamba = deployment.images().get("MICROMAMBA_IMAGE")  # The Dockerfile has a default.
+    own_tools = ["--build-arg", f"MICROMAMBA={micromamba}"] if micromamba else []
     build(deployment, "armazem", "ARMAZEM_IMAGE", "-f", ROOT / "deploy/Dockerfile", "--build-arg", f"VERSION={version}",
-          "--build-arg", f"COMMIT={commit()}", ROOT)
+          "--build-arg", f"COMMIT={commit()}", *own_tools, ROOT)
 
 
 def commit():

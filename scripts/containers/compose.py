@@ -1,4 +1,4 @@
-"""Calls Docker and Compose, version 2 ('docker compose') or 1.29 ('docker-compose')."""
+"""Calls Docker and its plugin Compose, version 2 or later."""
 import json
 import os
 import re
@@ -18,7 +18,7 @@ class Unusable(Exception):
 def engine():
     """(CPUs, bytes of memory) of the engine's machine. Raises Unusable if no engine answers."""
     if shutil.which("docker") is None:
-        raise Unusable("docker is not installed; see https://docs.docker.com/engine/install/, or on Debian run "
+        raise Unusable("docker is not installed; see https://docs.docker.com/engine/install/, or on Debian 13 run "
                        "'apt install docker.io docker-compose'.")
     try:
         asked = subprocess.run(["docker", "info", "--format", "{{.NCPU}} {{.MemTotal}}"], capture_output=True, text=True, timeout=60)
@@ -34,12 +34,10 @@ def engine():
 
 
 def program():
-    """['docker', 'compose'] or ['docker-compose']."""
-    if subprocess.run(["docker", "compose", "version"], capture_output=True, timeout=30).returncode == 0:
-        return ["docker", "compose"]
-    if shutil.which("docker-compose"):
-        return ["docker-compose"]
-    raise Unusable("Docker Compose is not installed; install docker-compose-plugin, or on Debian run 'apt install docker-compose'.")
+    if subprocess.run(["docker", "compose", "version"], capture_output=True, timeout=30).returncode:
+        raise Unusable("Docker Compose is not installed in version 2 or later; see https://docs.docker.com/compose/install/, "
+                       "or on Debian 13 run 'apt install docker-compose'.")
+    return ["docker", "compose"]
 
 
 def run_to_its_end(command: list[str], timeout: float, **options: Any) -> subprocess.CompletedProcess[str]:

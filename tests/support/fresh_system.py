@@ -107,6 +107,12 @@ class FreshSystem:
                 target.parent.mkdir(parents=True, exist_ok=True)
                 shutil.copy2(ROOT / name, target)
 
+    def install_toolchain(self):
+        """As the README says. It needs the sources."""
+        shutil.copy(shutil.which("micromamba"), self.root / "usr/bin")
+        self.run("/armazem/scripts/toolchain.sh", "/opt")
+        self.environment["PATH"] = f"/opt/bin:{self.environment['PATH']}"
+
     def command(self, *arguments):
         return [*ENTER, self.root, self.compiled, *arguments]
 

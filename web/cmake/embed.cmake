@@ -2,7 +2,7 @@
 # "path|file" each; VERSION replaces @ARMAZEM_VERSION@ in openapi.json; GZIP is the program.
 # The bytes come into the object file by .incbin. The table holds a hash of each, so that the source differs whenever
 # the bytes do: compiler caches see only the source.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 set(plain_bytes_max 16384)  # over this only the gzip form is held: what asks for a page speaks gzip
 
 set(type_html "text/html; charset=utf-8")

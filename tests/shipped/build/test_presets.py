@@ -29,8 +29,8 @@ def test_the_package_is_compiled_like_the_program_of_the_tests(tmp_path: Path) -
         output_of("cmake", "--fresh", "-B", tmp_path, "--preset", *options)
         return {one["command"] for one in json.loads((tmp_path / "compile_commands.json").read_text())}
 
-    of_the_distribution = "-DCMAKE_CXX_COMPILER=/usr/bin/c++", "-DCMAKE_C_COMPILER=/usr/bin/cc"
-    assert set() < commands_of("package") <= commands_of("release", "-DARMAZEM_WERROR=ON", *of_the_distribution)
+    of_the_package = commands_of("release", "-DARMAZEM_TESTS=OFF", "-DARMAZEM_BENCH=OFF")
+    assert set() < of_the_package <= commands_of("release", "-DARMAZEM_WERROR=ON")
 
 
 @pytest.mark.parametrize(("strict", "body", "code"), [("1", "", 0), ("1", "int unused;", 1), ("0", "int unused;", 0)])

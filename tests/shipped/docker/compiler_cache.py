@@ -1,6 +1,7 @@
 """Lets the real Dockerfile use what this machine or an earlier image has compiled, whichever command builds it.
 
-ccache compares compiler, options, sources and headers, so whatever differs in the container is compiled anew.
+ccache compares compiler, options, sources and headers, so whatever differs in the container is compiled anew. The
+image has its compiler in /opt/gcc, so this machine needs it there, too: `scripts/toolchain.sh /opt`.
 """
 
 import contextlib
@@ -13,12 +14,13 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from docker_engine import ROOT, docker
-from support.cache import CACHE, with_debians_cmake
+from support.cache import CACHE
 from support.scratch import scratch_directory
 
 BUILD_SECONDS = 3600
 OBJECTS = CACHE / "image-objects"
 LABEL = "armazem-test=compiler-cache"
+WITHOUT = ("TESTS", "BENCH", "SWAGGER_UI")
 LOCALE = ("LANG", "LC_ALL", "LC_CTYPE", "LC_MESSAGES")  # ccache compares these, too.
 WITH_OBJECTS = f"""FROM armazem-test/tools
 LABEL {LABEL}
@@ -30,8 +32,8 @@ ENV CCACHE_REMOTE_STORAGE=file:/objects|update-mtime
 def _add_objects_of_this_machine() -> None:
     """The folder of the build is as deep in the sources as that of the image, so both have the same relative paths."""
     build = ROOT / f"build/for-the-image-{os.getpid()}"
-    variables = with_debians_cmake() | {"CCACHE_REMOTE_STORAGE": f"file:{OBJECTS}", "CCACHE_RESHARE": "1"}
-    configure = ["--preset", "package", "-B", str(build), "-DARMAZEM_SWAGGER_UI=OFF"]
+    variables = os.environ | {"CCACHE_REMOTE_STORAGE": f"file:{OBJECTS}", "CCACHE_RESHARE": "1"}
+    configure = ["--preset", "release", "-B", str(build), *(f"-DARMAZEM_{part}=OFF" for part in WITHOUT)]
     try:
         for step in configure, ["--build", str(build), "--target", "armazem"]:
             subprocess.run(["cmake", *step], cwd=ROOT, env=variables, check=True, timeout=BUILD_SECONDS)
@@ -54,12 +56,13 @@ def _build_stage(stage: str, name: str, *options: str) -> None:
 
 
 @contextlib.contextmanager
-def docker_with_compiler_cache(base: str) -> Iterator[Path]:
-    """Yields a folder for PATH. Its `docker` adds the base image and the cache to each build of the Dockerfile."""
+def docker_with_compiler_cache(images: dict[str, str]) -> Iterator[Path]:
+    """Yields a folder for PATH. Its `docker` adds these base images and the cache to each build of the Dockerfile."""
     tools, built = (f"armazem-test/{name}:{os.getpid()}" for name in ("tools", "build"))
-    options = ["--build-arg", f"BASE={base}", "--build-arg", f"TOOLS={tools}"]
+    bases = [f"--build-arg={name}={images[f'{name}_IMAGE']}" for name in ("BASE", "MICROMAMBA")]
+    options = [*bases, f"--build-arg=TOOLS={tools}"]
     with ThreadPoolExecutor() as pool:  # Installing the tools takes minutes, and leaves a core idle.
-        installing = pool.submit(_build_stage, "tools", "armazem-test/tools", *options[:2])
+        installing = pool.submit(_build_stage, "tools", "armazem-test/tools", *bases)
         _add_objects_of_this_machine()
         installing.result()
     with scratch_directory() as folder:

@@ -40,7 +40,7 @@ def images(docker_engine, say):
         found = ensure_images(say)
     except NotHere as why:
         pytest.skip(f"not run: {why}")
-    with docker_with_compiler_cache(found["BASE_IMAGE"]) as folder, pytest.MonkeyPatch.context() as patch:
+    with docker_with_compiler_cache(found) as folder, pytest.MonkeyPatch.context() as patch:
         patch.setenv("PATH", str(folder), prepend=os.pathsep)
         yield found
 

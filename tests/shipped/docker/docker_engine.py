@@ -55,8 +55,8 @@ def engine():
     """One answers; one that was started here ends with the block."""
     if shutil.which("docker") is None:
         raise NotHere("docker is not installed")
-    if shutil.which("docker-compose") is None and docker("compose", "version", check=False).returncode:
-        raise NotHere("Docker Compose is not installed")
+    if docker("compose", "version", check=False).returncode:
+        raise NotHere("Docker Compose 2 is not installed")
     if _answers():
         yield
         return
@@ -113,6 +113,9 @@ def ensure_images(say):
         if here:
             say(f"{image}: the public image")
             used[variable] = image
+        elif variable == "MICROMAMBA_IMAGE":
+            used[variable] = _micromamba_standin(used["BASE_IMAGE"])
+            say(f"{image}: cannot be pulled; {used[variable]}, with this machine's micromamba, stands in")
         elif variable == "BASE_IMAGE" or variable in PACKAGES:
             used[variable] = _standin(variable, used)
             say(f"{image}: cannot be pulled; {used[variable]}, from Debian's packages, stands in")
@@ -127,6 +130,17 @@ def ensure_images(say):
 def _build(name, *arguments, directory):
     done = docker("build", "-q", "-t", name, *arguments, directory, seconds=1800, check=False)
     assert done.returncode == 0, f"{name} cannot be built: {done.stderr.strip()[-600:]}"
+
+
+def _micromamba_standin(base):
+    name, program = "armazem-standin/micromamba:bookworm", shutil.which("micromamba")
+    if program is None:
+        raise NotHere("the image of micromamba cannot be pulled, and micromamba is not installed")
+    with tempfile.TemporaryDirectory() as folder:
+        shutil.copy(program, Path(folder, "micromamba"))
+        Path(folder, "Dockerfile").write_text(f"FROM {base}\nCOPY micromamba /bin/\n")
+        _build(name, directory=folder)
+    return name
 
 
 def _standin(variable, used):

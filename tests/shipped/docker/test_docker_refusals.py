@@ -1,7 +1,6 @@
 """What ./start.sh --docker says where it cannot do it: one sentence with what to do, nothing started, no trace back.
 tests/shipped/start has the cases that need no engine."""
 import os
-import re
 import shutil
 import socket
 
@@ -42,11 +41,6 @@ def test_image_that_cannot_be_pulled(docker_engine, tmp_path):
     (tmp_path / "images").write_text("\n".join(f"{line.split('=')[0]}=127.0.0.1:{closed}/none:1" for line in public if "=" in line))
     text = refused("--data", tmp_path / "d", "--store", "postgres", "--port", port, "--rabbitmq-console", console, "--images", tmp_path / "images")
     assert "cannot be pulled" in text and "--images FILE" in text
-
-
-def test_compose_v2_has_no_reason_to_refuse_the_limits():
-    """It refuses 'pids_limit' together with limits under 'deploy'. Compose 1.29, which Debian 12 has, does not notice."""
-    assert not re.search(r"^ *deploy:", (ROOT / "deploy/compose.yaml").read_text(), re.MULTILINE)
 
 
 def test_a_folder_with_the_same_name_leaves_the_system_alone(stack, tmp_path):

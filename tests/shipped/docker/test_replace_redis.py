@@ -4,7 +4,6 @@ import json
 import os
 import re
 import secrets
-import shutil
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
@@ -52,8 +51,6 @@ class Project:
 
     def type(self, lines: str) -> str:
         lines = lines.replace("compose exec", "compose exec -T")  # There is no terminal.
-        if shutil.which("docker-compose"):
-            lines = lines.replace("docker compose", "docker-compose")
         command = ["sh", "-ec", lines]
         return subprocess.check_output(command, cwd=self.folder, env=self.variables, text=True, timeout=SCRIPT_SECONDS)
 

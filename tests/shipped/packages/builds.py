@@ -1,6 +1,7 @@
 """Builds a release once for each Debian, and installs its package."""
 
 import contextlib
+import os
 import platform
 import shutil
 import subprocess
@@ -8,7 +9,6 @@ from pathlib import Path
 
 import pytest
 
-from support.cache import with_debians_cmake
 from support.fresh_system import FreshSystem, NotHere, fresh_system
 from support.server import ROOT
 
@@ -46,6 +46,7 @@ class Builds:
         if release not in self._systems:
             self._systems[release] = new_system(self._stack, release)
             self._systems[release].copy_sources()
+            self._systems[release].install_toolchain()
         return self._systems[release]
 
     def files(self, release: str) -> Path:
@@ -58,7 +59,7 @@ class Builds:
     def _make(self, release: str) -> Path:
         if release == platform.freedesktop_os_release().get("VERSION_CODENAME"):
             # Without Docker, because tests/shipped/docker tests the image.
-            variables = with_debians_cmake() | {"DOCKER_HOST": "unix:///nonexistent", "ARMAZEM_SKIP_INSTALL": "1"}
+            variables = os.environ | {"DOCKER_HOST": "unix:///nonexistent", "ARMAZEM_SKIP_INSTALL": "1"}
             shutil.rmtree(ROOT / "build/release/newer", ignore_errors=True)
             subprocess.run(MAKE, shell=True, cwd=ROOT, env=variables, check=True, timeout=BUILD_SECONDS)
             return ROOT

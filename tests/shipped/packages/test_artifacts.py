@@ -84,6 +84,10 @@ def test_the_package_under_systemd(system: FreshSystem, package: Path) -> None:
         system.run("journalctl", "--sync")
         return system.run("journalctl", "--unit", "armazem", "--output", "cat")
 
+    assert "/lib/armazem/gcc/libstdc++.so.6" in system.run("ldd", "/usr/bin/armazem")
+    # An exception passes from Debian's toml++ to the program.
+    (system.root / "tmp/bad.toml").write_text("port = [\n")
+    assert system.run("sh", "-c", "armazem settings --config /tmp/bad.toml; echo $?").endswith("\n2\n")
     with system.booted() as in_its_network:
         running = Running(8000, 6379, password, in_its_network)
         prove(running, kill_and_restart, log)
@@ -100,7 +104,9 @@ def test_the_tarball_needs_neither_packages_nor_root(
     # A change of the user would clear the signal that ends the server if this test fails.
     nobody = "setpriv", "--pdeathsig", "keep", "--reuid", "nobody", "--regid", "nogroup", "--clear-groups"
     bare.run(*nobody, "sh", "-ec", "cd /tmp; tar xf archive.tar.gz; mv armazem-* 'any folder'")
-    assert all(list((bare.root / "tmp/any folder/licences").glob(name)) for name in ("librocksdb*", "liblua*"))
+    assert all(
+        list((bare.root / "tmp/any folder/licences").glob(name)) for name in ("librocksdb*", "liblua*", "libstdc++")
+    )
     program = (*nobody, "/tmp/any folder/bin/armazem")
     Foreground(bare, *program, "serve", "--data", "/tmp/data").prove()
     assert "--rate" in bare.run(*program, "bench", "--help")
@@ -119,5 +125,5 @@ def test_the_runtime_packages_are_enough(builds: Builds, release: str, stack: co
 
 def test_the_sbom_names_what_is_linked_and_what_is_inside(made: Path) -> None:
     names = {one["name"] for one in json.loads((made / "armazem.cdx.json").read_text())["components"]}
-    assert {"libc6", "libpq5", "swagger-ui-dist", "liblua5.1-0-dev", "libcli11-dev"} <= names
+    assert {"libc6", "libstdc++", "libpq5", "swagger-ui-dist", "liblua5.1-0-dev", "libcli11-dev"} <= names
     assert any(name.startswith("librocksdb") for name in names)

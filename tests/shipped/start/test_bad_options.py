@@ -75,7 +75,7 @@ def words(options):
         ({"info": "echo Cannot connect >&2; exit 1"}, "engine does not answer", "systemctl start docker"),
         ({"info": "echo 0 0; echo Cannot connect >&2"}, "engine does not answer", "systemctl start docker"),
         ({"info": "echo permission denied >&2; exit 1"}, "may not use Docker", "group docker"),
-        ({"info": machine(), "compose": 1}, "Compose is not installed", "apt install docker-compose"),
+        ({"info": machine(), "compose": 1}, "Compose is not installed in version 2", "apt install docker-compose"),
         ({"info": machine(cpus=1)}, "has 1 CPU and the system needs 2", "give its machine more"),
         ({"info": machine(memory=1.9 * GIB)}, "has 1.9 GiB of memory", "run one server"),
         ({"info": machine(memory=3.8 * GIB)}, "needs 6 GiB with --store cockroach", "use --store patroni"),
