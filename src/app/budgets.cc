@@ -1,8 +1,7 @@
 #include "app/budgets.h"
 
 #include <algorithm>
-#include <iomanip>
-#include <sstream>
+#include <format>
 #include <string_view>
 #include <utility>
 
@@ -46,15 +45,13 @@ std::string memory_as_text(const Settings& settings) {
       {settings.server.connections_max * connection_bytes_max,
        "headers and small answers of connections (--max-connections)"},
   };
-  std::ostringstream text;
+  std::string text;
   std::size_t total = 0;
-  constexpr int column = 14;  // for the digits of 99 TB
   for (const auto& [bytes, what] : parts) {
-    text << std::setw(column) << bytes << "  " << what << '\n';
+    text += std::format("{:14}  {}\n", bytes, what);
     total += bytes;
   }
-  text << std::setw(column) << total << "  total\n";
-  return text.str();
+  return text + std::format("{:14}  total\n", total);
 }
 
 }  // namespace armazem

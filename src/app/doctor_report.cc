@@ -1,7 +1,7 @@
 #include "app/doctor_report.h"
 
 #include <array>
-#include <iomanip>
+#include <format>
 #include <ostream>
 #include <string>
 
@@ -45,7 +45,7 @@ void DoctorReport::print(std::string_view tier, const Findings& findings) {
       append_json_member(line, "advice", advice);
       out_ << line << "}\n";
     } else {
-      out_ << std::left << std::setw(9) << status << std::setw(8) << tier << std::setw(14) << finding.check << found;
+      out_ << std::format("{:9}{:8}{:14}{}", status, tier, finding.check, found);
       if (!advice.empty()) out_ << (found.ends_with('.') ? " " : ". ") << advice;
       out_ << '\n';
     }

@@ -14,8 +14,8 @@
 #include <cstdlib>
 #include <cstring>
 #include <exception>
+#include <format>
 #include <functional>
-#include <iomanip>
 #include <iostream>
 #include <new>
 #include <string>
@@ -182,8 +182,8 @@ int print_settings(bool markdown, const SettingTexts& given) {
   const auto name_length = [](const Setting& setting) { return static_cast<int>(setting.name.size()); };
   const int width = name_length(std::ranges::max(all_settings(), {}, name_length)) + 2;
   for (const Setting& setting : all_settings()) {
-    std::cout << std::left << std::setw(width) << setting.name << std::setw(12) << value_to_show(setting, given) << ' '
-              << std::setw(width + 8) << environment_name(setting.name) << setting.meaning << '\n';
+    std::cout << std::format("{:{}}{:12} {:{}}{}\n", setting.name, width, value_to_show(setting, given),
+                             environment_name(setting.name), width + 8, setting.meaning);
   }
   return 0;
 }

@@ -1,8 +1,9 @@
 #include "app/restore_point.h"
 
 #include <algorithm>
-#include <array>
+#include <chrono>
 #include <ctime>
+#include <sstream>
 #include <string>
 #include <utility>
 #include <vector>
@@ -10,7 +11,6 @@
 #include "core/calendar.h"
 #include "core/text.h"
 #include "core/units.h"
-#include "http/protocol/spellings.h"
 #include "io/saved_text.h"
 
 namespace armazem {
@@ -43,68 +43,13 @@ std::string local_date(std::uint64_t now_ms, int days_back) {
   return rfc3339(1000 * static_cast<std::uint64_t>(::timegm(&fields))).substr(0, date_chars);
 }
 
-// `ms` was read as if the local zone were UTC. The name of the `zone`, if there is one, tells summer from winter.
-std::uint64_t from_local_time(std::uint64_t ms, const std::string& zone) {
+// `ms` was read as if the local zone were UTC.
+std::uint64_t from_local_time(std::uint64_t ms) {
   const auto seconds = static_cast<std::time_t>(ms / 1000);
   std::tm fields{};
   ::gmtime_r(&seconds, &fields);
-  fields.tm_isdst = zone.empty() ? -1 : zone == ::tzname[0] ? 0 : 1;
+  fields.tm_isdst = -1;
   return 1000 * static_cast<std::uint64_t>(std::max<std::time_t>(std::mktime(&fields), 0)) + ms % 1000;
-}
-
-// Returns its place from 1 on, or 0. `names` has three letters and a blank for each.
-std::size_t place_of_name(std::string_view names, std::string_view word) {
-  const std::size_t at = word.size() == 3 ? names.find(word) : names.npos;
-  return at == names.npos ? 0 : at / 4 + 1;
-}
-
-std::string with_two_digits(std::string_view number) { return (number.size() == 1 ? "0" : "") + std::string(number); }
-
-// Rewrites "02:03:07 pm" as "14:03:07". Any other text stays as it is.
-std::string with_24_hours(std::string text) {
-  const std::size_t colon = text.find(':');
-  const std::size_t end = text.find(' ', colon);
-  if (end == text.npos) return text;
-  const std::string half = text.substr(end, text.find(' ', end + 1) - end);
-  const std::size_t begin = text.rfind(' ', colon) + 1;
-  const unsigned hour = parse_digits<unsigned>(text.substr(begin, colon - begin)).value_or(0);
-  if ((half != " am" && half != " pm") || hour < 1 || hour > 12) return text;
-  text.erase(end, half.size());
-  return text.replace(begin, colon - begin, with_two_digits(std::to_string(hour % 12 + (half == " pm" ? 12 : 0))));
-}
-
-// Rewrites the times of syslog, date, systemd, Redis, Go, nginx and HTTP as "2026-12-29 14:03:07 ZONE".
-std::string with_numeric_date(std::string_view text, std::uint64_t now_ms) {
-  std::string year;
-  std::string month;
-  std::string day;
-  std::string rest;
-  bool follows_offset = false;
-  for (std::string_view word : split(text, ' ')) {
-    if (word.ends_with(',')) word.remove_suffix(1);
-    if (word.empty() || place_of_name("mon tue wed thu fri sat sun", word) != 0) continue;
-    const bool is_number = parse_digits<unsigned>(word).has_value();
-    const std::size_t named = place_of_name("jan feb mar apr may jun jul aug sep oct nov dec", word);
-    if (named != 0 && month.empty()) {
-      month = with_two_digits(std::to_string(named));
-    } else if (is_number && word.size() == 4 && year.empty()) {
-      year = word;
-    } else if (is_number && word.size() <= 2 && day.empty()) {
-      day = with_two_digits(word);
-    } else if (!std::exchange(follows_offset, word.find_first_of("+-") == 0) || word.size() < 3) {
-      rest.append(" ").append(word);  // Go repeats an offset as the name of its zone, which is left out.
-    }
-  }
-  std::ranges::replace(rest, '/', '-');
-  std::ranges::replace(rest, ',', '.');
-  // A weekday with only a time could mean any week.
-  if ((year + month + day).empty()) return rest.find('-') == 5 ? rest.substr(1) : std::string(text);
-  const std::string date = "-" + month + "-" + day;
-  if (!year.empty()) return year + date + rest;
-  // In January, "Dec 29" is of last year. A date of the next month stays in the future, and is refused.
-  const std::string soon = local_date(now_ms, -31);
-  const bool is_past = soon.substr(0, 4) + date <= soon;
-  return std::to_string(std::stoi(soon) - (is_past ? 0 : 1)) + date + rest;
 }
 
 // It reads "1798552980.412".
@@ -115,16 +60,20 @@ std::optional<std::uint64_t> unix_time_with_fraction(std::string_view text) {
   return ms >= unix_ms_min ? ms : std::nullopt;
 }
 
-// Removes the name of the local zone from the end, and returns it. Other names are ambiguous.
-std::string take_local_zone(std::string& text) {
-  ::tzset();
-  const std::size_t blank = std::min(text.rfind(' '), text.size());
-  for (const char* const name : ::tzname) {
-    if (text.substr(blank) != " " + io::lower_case(name)) continue;
-    text.resize(blank);
-    return name;
+// It reads "2026-12-29 14:03", with optional seconds and offset. A time without an offset is local.
+std::optional<std::uint64_t> date_and_time(const std::string& text) {
+  for (const std::string format : {" %R", " %T", " %R %z", " %T %z", " %R %Ez", " %T %Ez"}) {
+    std::chrono::sys_days day;
+    std::chrono::nanoseconds clock{};
+    std::chrono::minutes offset{};
+    std::istringstream in(text);
+    in >> std::chrono::parse("%F", day) >> std::chrono::parse(format, clock, offset);
+    if (in.fail() || in.peek() != std::istringstream::traits_type::eof() || clock >= std::chrono::days(1)) continue;
+    const auto ms = (day.time_since_epoch() + std::chrono::floor<std::chrono::milliseconds>(clock) - offset).count();
+    if (ms < 0) return std::nullopt;
+    return format.ends_with('z') ? static_cast<std::uint64_t>(ms) : from_local_time(static_cast<std::uint64_t>(ms));
   }
-  return "";
+  return std::nullopt;
 }
 
 std::optional<std::uint64_t> time_on_calendar(std::string text, std::uint64_t now_ms) {
@@ -133,13 +82,11 @@ std::optional<std::uint64_t> time_on_calendar(std::string text, std::uint64_t no
     if (text.starts_with(word)) text.replace(0, word.size(), local_date(now_ms, days_back));
   }
   if (text.size() == date_chars) text += " 00:00";
-  if (text.find(':') == date_chars + 2) text.insert(date_chars + 1, "0");
-  if (text.ends_with("utc") || text.ends_with("gmt")) text.replace(text.size() - 3, 3, "z");
-  const std::string zone = text.find_last_of("+-") < date_chars ? take_local_zone(text) : "";
-  if (const std::size_t blank = text.find(' ', date_chars + 1); blank != text.npos) text.erase(blank, 1);
-  if (const auto ms = http::parse_time(text)) return ms;
-  const auto local = http::parse_time(text + "z");
-  return local ? std::optional(from_local_time(*local, zone)) : std::nullopt;
+  if (text.find('t') == date_chars) text[date_chars] = ' ';
+  for (const std::string_view utc : {"z", "utc"}) {
+    if (text.ends_with(utc)) text.replace(text.size() - utc.size(), utc.size(), "+00");
+  }
+  return date_and_time(text);
 }
 
 }  // namespace
@@ -157,7 +104,7 @@ Result<archive::RestorePoint> parse_restore_point(std::string_view text, std::ui
     ms = time_before(words.substr(0, words.size() - ago.size()), now_ms);
   } else {
     ms = unix_time_with_fraction(words.substr(is_marked ? 1 : 0));
-    if (!ms) ms = time_on_calendar(with_numeric_date(with_24_hours(words), now_ms), now_ms);
+    if (!ms) ms = time_on_calendar(words, now_ms);
   }
   if (ms && *ms <= now_ms + future_ms_max) return archive::RestorePoint{.time_ms = ms};
   const std::string why = ms ? "is in the future; it is now " + rfc3339(now_ms)

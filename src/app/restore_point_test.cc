@@ -32,28 +32,18 @@ TEST(RestorePoint, HasManySpellings) {
   EXPECT_EQ(restore_point_of("00000001/2345"), "object 12345");
 }
 
-TEST(RestorePoint, IsReadAsLogsPrintIt) {
-  for (const char* const text :
-       {"Dec 29 09:03:07", "Tue Dec 29 12:03:07 UTC 2026", "Tue Dec 29 09:03:07 BRT 2026",
-        "Tue Dec 29 09:03:07 -03 2026", "Tue 2026-12-29 12:03:07 UTC", "2026-12-29 12:03:07 +0000 UTC",
-        "2026-12-29 13:03:07 +0100 CET", "Tue, 29 Dec 2026 12:03:07 GMT", "2026/12/29 09:03:07",
-        "Tue Dec 29 12:03:07 PM UTC 2026", "Tue 29 Dec 2026 01:03:07 PM +01", "9:03:07 am"}) {
-    EXPECT_EQ(restore_point_of(text), "2026-12-29T12:03:07.000Z") << text;
-  }
-  for (const char* const text : {"29 Dec 2026 09:03:07.412", "2026-12-29 09:03:07,412", "1798545787.412",
+TEST(RestorePoint, HasMilliseconds) {
+  for (const char* const text : {"2026-12-29 09:03:07.412", "2026-12-29T13:03:07.412+01:00", "1798545787.412",
                                  "@1798545787.412999", "2026-12-29T12:03:07.412345678Z"}) {
     EXPECT_EQ(restore_point_of(text), "2026-12-29T12:03:07.412Z") << text;
   }
-  EXPECT_EQ(restore_point_of("Dec  1 09:00:00"), "2026-12-01T12:00:00.000Z");
-  EXPECT_EQ(restore_point_of("12:30 AM"), "2026-12-29T03:30:00.000Z");
-  const std::uint64_t in_january_ms = 1'799'000'000'000;
-  EXPECT_EQ(parse_restore_point("Dec 29 09:03:07", in_january_ms).value().time_ms, 1'798'545'787'000U);
 }
 
 TEST(RestorePoint, IsNeverGuessed) {
-  for (const char* const text : {"", "0", "ago", "10m", "1 month ago", "01/02/2026", "2026-02-30 10:00",
-                                 "yesterday 13:03 am", "2026-12-29 09:03 CET", "14:00", "Mon 09:03", "Dec 30 09:03",
-                                 "Dec 09:03", "29 09:03", "14.03", "Dec 29 09:03:07 PM", "2027-01-01T00:00:00Z"}) {
+  for (const char* const text :
+       {"", "0", "ago", "10m", "1 month ago", "01/02/2026", "2026-02-30 10:00", "yesterday 13:03 am",
+        "2026-12-29 09:03 CET", "14:00", "Dec 29 09:03:07", "14.03", "2026-12-28 25:00", "9999-12-28T10:00Z",
+        "1969-12-28T10:00Z", "2027-01-01T00:00:00Z"}) {
     EXPECT_EQ(restore_point_of(text), "refused") << text;
   }
 }

@@ -6,7 +6,7 @@
 #include <array>
 #include <charconv>
 #include <cmath>
-#include <cstdio>
+#include <format>
 #include <limits>
 #include <map>
 #include <set>
@@ -358,9 +358,7 @@ std::optional<double> Activity::quantile(double q, std::span<const Series> histo
 }
 
 void append_number(std::string& out, std::optional<double> value) {
-  char text[32] = "null";
-  if (value) std::snprintf(text, sizeof text, "%.5g", *value);
-  out.append(text);
+  out.append(value ? std::format("{:.5g}", *value) : "null");
 }
 
 void append_list(std::string& out, std::string_view name, std::string_view items) {

@@ -1,7 +1,7 @@
 #include "monitoring/slow_requests.h"
 
 #include <algorithm>
-#include <cstdio>
+#include <format>
 
 #include "access/request_id.h"
 #include "core/calendar.h"
@@ -16,8 +16,7 @@ namespace {
 constexpr std::uint64_t an_hour_ms = 3'600'000;
 
 void append_seconds(std::string& out, std::string_view name, std::chrono::nanoseconds time) {
-  char text[32];
-  std::snprintf(text, sizeof text, "%.6f", std::chrono::duration<double>(time).count());
+  const std::string text = std::format("{:.6f}", std::chrono::duration<double>(time).count());
   out.append(out.back() == '{' ? "\"" : ",\"").append(name).append("\":").append(text);
 }
 

@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import argparse
-import contextlib
-import itertools
 import re
 import time
 from datetime import date, datetime, timedelta
@@ -14,9 +12,6 @@ from cluster.archive.options import UNIT_SECONDS
 from cluster.guard.archive.records import utc
 
 AGO = re.compile(r"(\d{1,9}) ?([smhdw]|(?:sec|second|min|minute|hour|day|week)s?) ago")
-CLOCKS = ("%H:%M", "%H:%M:%S", "%H:%M:%S.%f")
-DATES = ("%Y-%m-%dt{}", "%Y-%m-%d {}", "%a %Y-%m-%d {}", "%d %b %Y {}", "%a %b %d {} %Y")
-ZONES = ("", "%z", " %z")
 
 
 def add_option(parser: argparse.ArgumentParser, text: str) -> None:
@@ -28,16 +23,12 @@ def on_calendar(words: str, now: float) -> float | None:
     today = date.fromtimestamp(now)
     words = re.sub(r"^(?=\d\d?:)", "today ", words)
     words = words.replace("today", str(today)).replace("yesterday", str(today - timedelta(days=1)))
-    words = re.sub(r"z$|utc|gmt", "+0000", words)
-    words = re.sub(r"(?<=\.\d{6})\d+", "", words)
-    words = re.sub(r"(:.*[+-]\d\d)$", r"\g<1>00", words)
-    if of_syslog := re.fullmatch(r"([a-z]{3}) (\d\d?) (\d\d:\S+)", words):
-        year = today.year - (today.month == 1 and of_syslog[1] != "jan")
-        words = f"{of_syslog[2]} {of_syslog[1]} {year} {of_syslog[3]}"
-    for day, clock, zone in itertools.product(DATES, CLOCKS, ZONES):
-        with contextlib.suppress(ValueError, OverflowError):
-            return datetime.strptime(words, day.format(clock + zone)).timestamp()
-    return None
+    words = re.sub(r" ?(z|utc)$", "+00", words).replace(" +", "+").replace(" -", "-")
+    words = re.sub(r" (?=\d:)", " 0", words)
+    try:
+        return datetime.fromisoformat(words).timestamp() if re.match(r"\d{4}-\d\d-\d\d[t ]\d\d:", words) else None
+    except (ValueError, OverflowError):
+        return None
 
 
 def parse(text: str, now: float | None = None) -> float | None:

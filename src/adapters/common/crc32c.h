@@ -9,8 +9,6 @@ namespace armazem {
 
 // Returns the checksum of a text that continues with `more`. That of the empty text is 0.
 [[nodiscard]] std::uint32_t extend_crc32c(std::uint32_t checksum, std::string_view more) noexcept;
-// This is the fallback for processors without the instruction. It is several times slower.
-[[nodiscard]] std::uint32_t extend_crc32c_by_tables(std::uint32_t checksum, std::string_view more) noexcept;
 
 // Returns the checksum of the parts as if they were one text.
 [[nodiscard]] std::uint32_t crc32c(std::initializer_list<std::string_view> parts) noexcept;

@@ -1,7 +1,6 @@
 #include "adapters/rocksdb/engine.h"
 
 #include <fcntl.h>
-#include <rocksdb/convenience.h>
 #include <rocksdb/env.h>
 #include <rocksdb/file_system.h>
 #include <rocksdb/filter_policy.h>
@@ -98,9 +97,7 @@ rocksdb::ColumnFamilyOptions family_options(const RocksdbOptions& options,
                                             const rocksdb::BlockBasedTableOptions& table) {
   rocksdb::ColumnFamilyOptions family;
   family.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
-  const auto known = rocksdb::GetSupportedCompressions();
-  const bool has_lz4 = std::ranges::find(known, rocksdb::kLZ4Compression) != known.end();
-  family.compression = has_lz4 ? rocksdb::kLZ4Compression : rocksdb::kNoCompression;
+  family.compression = rocksdb::kLZ4Compression;
   // Not yet when a write buffer becomes a table: the next compaction rewrites it anyway.
   family.compression_per_level = {rocksdb::kNoCompression, family.compression};
   // Half, so that one buffer can fill while the other is being flushed.

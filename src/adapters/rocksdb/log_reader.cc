@@ -3,10 +3,9 @@
 #include <fcntl.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
-#include <cstdio>
 #include <cstring>
+#include <format>
 #include <set>
 #include <system_error>
 #include <utility>
@@ -25,11 +24,7 @@ std::uint64_t first_sequence_of(std::string_view batch) noexcept {
 }
 std::uint64_t count_of_changes(std::string_view batch) noexcept { return little_endian(batch.substr(8, 4)); }
 
-std::string log_file_name(std::uint64_t number) {
-  std::array<char, 32> name{};
-  std::snprintf(name.data(), name.size(), "%06ju.log", std::uintmax_t{number});
-  return name.data();
-}
+std::string log_file_name(std::uint64_t number) { return std::format("{:06}.log", number); }
 
 std::error_code add_log_numbers(const std::filesystem::path& folder, std::set<std::uint64_t, std::greater<>>& numbers) {
   std::error_code error;

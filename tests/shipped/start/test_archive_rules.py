@@ -125,8 +125,8 @@ def one_hour_ahead():
 
 @pytest.mark.parametrize(
     "text",
-    "2026-12-29T14:03:00Z|2026-12-29 15:03 +0100|2026-12-29 14:03 UTC|2026-12-29 15:03|15:03|Dec 29 15:03:00|"
-    "Tue Dec 29 14:03:00 UTC 2026|Tue 2026-12-29 14:03:00 UTC|29 Dec 2026 15:03:00.000|2026-12-29 11:03:00-03|"
+    "2026-12-29T14:03:00Z|2026-12-29 15:03 +0100|2026-12-29 14:03 UTC|2026-12-29 15:03|15:03|"
+    "today 15:03:00|2026-12-29T15:03:00+01:00|2026-12-29 11:03:00-03|"
     "120 minutes ago|2h ago|@1798552980|1798552980.0|1798552980000|2026-12-29T14:03:00.000000000Z".split("|"),
 )
 def test_the_times_of_one_server(one_hour_ahead, text):
@@ -134,7 +134,7 @@ def test_the_times_of_one_server(one_hour_ahead, text):
 
 
 @pytest.mark.parametrize(
-    "text", ["12345", "10 minutes", "2026-13-01 00:00", "2026-12-29 14:03 EST", "2036-01-01 00:00"]
+    "text", ["Dec 29", "10 minutes", "2026-13-01 00:00", "2026-12-29 14:03 EST", "2036-01-01 00:00"]
 )
 def test_other_times_are_refused(text):
     with pytest.raises(ValueError, match="is not a time|in the future"):
