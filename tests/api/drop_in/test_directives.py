@@ -41,7 +41,7 @@ def test_a_file_as_editors_save_it(volume: Volume, encoding: str) -> None:
     ],
 )
 def test_the_password_holds_and_is_not_shown(volume: Volume, arguments: list[str], variables: dict[str, str]) -> None:
-    with volume.ours(*arguments, **variables) as redis:
+    with volume.ours(*arguments, ARMAZEM_PORT="0", **variables) as redis:
         assert redis("SAVE").text.startswith("NOAUTH")
         assert_password(redis)
         assert SECRET not in volume.log() + Path(f"/proc/{volume.process.pid}/cmdline").read_text()

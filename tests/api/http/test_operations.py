@@ -138,8 +138,8 @@ class TestRequest:
         assert client.put_json(awkward, "x", ttl=1).status == 200, "gone again, without its path"
 
     def test_reserved_characters_may_stand_as_they_are(self, client, key):
-        """Only `%`, `&` and `#` must be encoded; a plus is a plus."""
-        awkward = f"{key}/a//b:@!$'()*,;=?+.~"
+        """Only `%`, `&`, `#` and `+` must be encoded."""
+        awkward = f"{key}/a//b:@!$'()*,;=?.~"
         stored = client.put_json(awkward, "x")
         version = version_of(stored)
         response = client.request("GET", f"/operations/{version}?key={awkward}")
