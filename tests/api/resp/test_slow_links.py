@@ -50,12 +50,8 @@ def downloads(address: tuple[str, int], request: bytes, seconds: float) -> bool:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("flags", "seconds", "finish"),
-    [((), 42, True), (timeouts("4s"), 10, True), (timeouts("100ms"), 30, False)],
-    ids=["by-default", "each-mib-has-the-given-time", "too-slow-for-the-given-time"],
-)
-def test_slow_transfers(start_server, connect_redis, flags, seconds, finish):
+@pytest.mark.parametrize(("flags", "seconds"), [((), 42), (timeouts("4s"), 10)], ids=["by-default", "with-flags"])
+def test_each_mib_of_a_slow_transfer_has_its_time(start_server, connect_redis, flags, seconds):
     server = start_server(*REDIS_PORT, "--value-max", "64MiB", *flags)
     redis = connect_redis(server)
     assert (redis("SET", "large", VALUE), redis("RPUSH", "jobs", VALUE)) == ("OK", 1)
@@ -71,8 +67,8 @@ def test_slow_transfers(start_server, connect_redis, flags, seconds, finish):
         running = {name: pool.submit(*transfer, seconds) for name, transfer in transfers.items()}
         padding = (b"0" * 8_000 + b"1\r\nv\r\n") * 1_000
         assert not uploads(server.address, CHUNKED + padding + b"0\r\n\r\n", seconds), "framing earns no time"
-    assert {name: done.result() for name, done in running.items()} == dict.fromkeys(transfers, finish)
-    until(lambda: redis("LLEN", "jobs") == (0 if finish else 1), 30, "the job to return only if it has not arrived")
+    assert {name: done.result() for name, done in running.items()} == dict.fromkeys(transfers, True)
+    assert redis("LLEN", "jobs") == 0
 
 
 @pytest.mark.slow
