@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "http/protocol/query_readings.h"
+#include "http/protocol/field_values.h"
 
 namespace armazem::http {
 namespace {
@@ -37,17 +37,9 @@ TEST(Spellings, Times) {
   }
 }
 
-TEST(QueryReadings, TheRestOfTheQueryTells) {
-  const auto read = [](std::string_view query) {
-    const QueryReadings readings = readings_of(query);
-    return readings.likely + (readings.other ? (readings.even ? " or " : ", else ") + *readings.other : "");
-  };
-  EXPECT_EQ(read("k=a"), "k=a");
-  EXPECT_EQ(read("k=a+b%20"), "k=a+b%20");
-  EXPECT_EQ(read("k=a+b%2b"), "k=a%20b%2b");
-  EXPECT_EQ(read("k=a+b&d=%2F"), "k=a%20b&d=%2F, else k=a+b&d=%2F");
-  EXPECT_EQ(read("k=a+b/"), "k=a+b/, else k=a%20b/");
-  EXPECT_EQ(read("k=a+b"), "k=a+b or k=a%20b");
+TEST(Spellings, APlusInAParameterIsASpace) {
+  EXPECT_EQ(decode_parameter("a+b%20c%2B/"), "a b c+/");
+  EXPECT_EQ(decode_parameter("%+1"), std::nullopt);
 }
 
 }  // namespace

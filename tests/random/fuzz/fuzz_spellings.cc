@@ -11,7 +11,6 @@
 #include "http/protocol/charsets.h"
 #include "http/protocol/digests.h"
 #include "http/protocol/field_values.h"
-#include "http/protocol/query_readings.h"
 #include "http/protocol/spellings.h"
 #include "support/run_task.h"
 
@@ -27,8 +26,7 @@ void check_spellings(std::string_view text) {
   (void)http::parse_http_date(text);
   ARMAZEM_ASSERT(http::is_spelling_of(text, text));
   ARMAZEM_ASSERT(text.contains(http::version_in_tag(text)));
-  const http::QueryReadings readings = http::readings_of(text);
-  ARMAZEM_ASSERT(readings.other != readings.likely && (readings.other || !readings.even));
+  ARMAZEM_ASSERT(http::decode_parameter(percent_encode_path(text)) == text);
 }
 
 void check_pieces(http::EncodedText text) {
