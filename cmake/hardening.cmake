@@ -26,6 +26,8 @@ if(ARMAZEM_SANITIZE)
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     # The instrumentation causes false warnings, and the release build gives the true ones.
     target_compile_options(armazem_flags INTERFACE -w)
+    # Coroutines make no tail calls here, so an await that does not suspend takes up to 416 bytes of stack. If a test
+    # overflows it, add -foptimize-sibling-calls and --param=asan-stack=0 or --param=tsan-instrument-func-entry-exit=0.
     # A shared runtime must be the first library, but some tests preload another.
     target_link_options(armazem_flags INTERFACE -static-libasan -static-libtsan -static-libubsan)
   endif()
