@@ -25,7 +25,7 @@ set_source_files_properties("${CMAKE_BINARY_DIR}/build_info.cc" PROPERTIES SKIP_
 armazem_layer(files SOURCES file.cc sorter.cc USES armazem_io)
 armazem_test(sorter_test LABEL unit SOURCES sorter_test.cc USES armazem_files)
 
-armazem_layer(saved_text SOURCES password_file.cc saved_text.cc USES armazem_core)
+armazem_layer(saved_text SOURCES password_file.cc saved_text.cc to_utf8.cc USES armazem_core)
 
 armazem_test(io_test
   LABEL unit

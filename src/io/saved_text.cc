@@ -1,10 +1,11 @@
 #include "io/saved_text.h"
 
 #include <cerrno>
-#include <cstdint>
 #include <cstdio>
 #include <cstring>
 #include <utility>
+
+#include "io/to_utf8.h"
 
 namespace armazem::io {
 
@@ -23,32 +24,18 @@ TextEncoding encoding_of(std::string_view start) noexcept {
 }
 
 Result<TextDecoder> TextDecoder::open(std::string_view encoding) {
-  iconv_t converter = ::iconv_open("UTF-8", std::string(encoding).c_str());
-  if (reinterpret_cast<std::intptr_t>(converter) != -1) return TextDecoder(converter, encoding);
+  if (Converter converter = open_converter(encoding)) return TextDecoder(converter.release(), encoding);
   return fail(ErrorCode::invalid_argument,
               "'" + std::string(encoding) + "' is not an encoding; 'iconv --list' prints their names");
 }
 
 Result<void> TextDecoder::add(std::string_view bytes, bool last, std::string& out) {
   waiting_.append(bytes);
-  char* from = waiting_.data();
-  std::size_t left = waiting_.size();
-  int error = E2BIG;
-  while (error == E2BIG) {
-    const std::size_t before = out.size();
-    std::size_t room = (2 * left) + 64;
-    out.resize(before + room);
-    char* to = &out[before];
-    const bool failed = ::iconv(converter_.get(), &from, &left, &to, &room) == static_cast<std::size_t>(-1);
-    error = failed ? errno : 0;
-    // Some encodings hold a letter back, in case an accent follows.
-    if (last && error == 0) (void)::iconv(converter_.get(), nullptr, nullptr, &to, &room);
-    out.resize(out.size() - room);
-  }
-  waiting_.erase(0, waiting_.size() - left);
-  if (error == 0 || (error == EINVAL && !last)) return {};
-  return fail(ErrorCode::invalid_argument,
-              error == EINVAL ? "it is cut off inside a character of " + encoding_ : "it is not valid " + encoding_);
+  const auto [used, rest] = to_utf8(converter_.get(), waiting_, last, out);
+  waiting_.erase(0, used);
+  if (rest == Converted::Rest::invalid) return fail(ErrorCode::invalid_argument, "it is not valid " + encoding_);
+  if (rest == Converted::Rest::none || !last) return {};
+  return fail(ErrorCode::invalid_argument, "it is cut off inside a character of " + encoding_);
 }
 
 Result<std::string> plain_text(std::string_view bytes) {

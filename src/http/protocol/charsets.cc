@@ -1,16 +1,13 @@
 #include "http/protocol/charsets.h"
 
-#include <iconv.h>
-
 #include <algorithm>
 #include <array>
-#include <cerrno>
-#include <cstdint>
 #include <map>
 
 #include "core/text.h"
 #include "http/protocol/field_values.h"
 #include "http/protocol/spellings.h"
+#include "io/to_utf8.h"
 
 namespace armazem::http {
 namespace {
@@ -71,40 +68,12 @@ std::optional<EncodedText> marked_text(std::string_view bytes) noexcept {
   return std::nullopt;
 }
 
-class Utf8Converter {
- public:
-  explicit Utf8Converter(std::string_view charset) : descriptor_(::iconv_open("UTF-8", std::string(charset).c_str())) {}
-  Utf8Converter(const Utf8Converter&) = delete;
-  Utf8Converter& operator=(const Utf8Converter&) = delete;
-  ~Utf8Converter() {
-    if (is_open()) ::iconv_close(descriptor_);
-  }
-
-  // Returns how many bytes were converted; a character that is cut off at the end is left. 0: they are not valid.
-  std::size_t convert(std::string_view bytes, std::string& out) {
-    if (!is_open()) return 0;
-    constexpr std::size_t growth_max = 4;
-    out.resize(growth_max * bytes.size());
-    char* from = const_cast<char*>(bytes.data());  // iconv does not write to it
-    std::size_t left = bytes.size();
-    char* to = out.data();
-    std::size_t room = out.size();
-    const bool valid = ::iconv(descriptor_, &from, &left, &to, &room) != SIZE_MAX || errno == EINVAL;
-    ::iconv(descriptor_, nullptr, nullptr, &to, &room);  // a letter that waits for its accent
-    out.resize(out.size() - room);
-    return valid ? bytes.size() - left : 0;
-  }
-
- private:
-  [[nodiscard]] bool is_open() const noexcept { return reinterpret_cast<std::intptr_t>(descriptor_) != -1; }
-
-  iconv_t descriptor_;
-};
-
-// Kept, because opening one may read the disk.
-Utf8Converter& converter_from(std::string_view charset) {
-  thread_local std::map<std::string_view, Utf8Converter> converters;
-  return converters.try_emplace(charset, charset).first->second;
+// Converters are kept, because opening one may read the disk. The result is null if the system lacks this one.
+iconv_t converter_from(std::string_view charset) {
+  thread_local std::map<std::string_view, io::Converter> converters;
+  auto found = converters.find(charset);
+  if (found == converters.end()) found = converters.emplace(charset, io::open_converter(charset)).first;
+  return found->second.get();
 }
 
 // Saves most requests the parsing of their type.
@@ -147,9 +116,12 @@ std::optional<std::string_view> take_as_utf8(EncodedText& text, std::size_t byte
     text.bytes.remove_prefix(piece.size());
     return is_utf8(piece) ? std::optional(piece) : std::nullopt;
   }
-  const std::size_t used = converter_from(text.charset).convert(text.bytes.substr(0, bytes_max), buffer);
+  iconv_t converter = converter_from(text.charset);
+  if (converter == nullptr) return std::nullopt;
+  buffer.clear();
+  const auto [used, rest] = io::to_utf8(converter, text.bytes.substr(0, bytes_max), true, buffer);
+  if (used == 0 || rest == io::Converted::Rest::invalid || !is_utf8(buffer)) return std::nullopt;
   text.bytes.remove_prefix(used);
-  if (used == 0 || !is_utf8(buffer)) return std::nullopt;
   return buffer;
 }
 
