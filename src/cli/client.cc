@@ -39,22 +39,6 @@ std::string advice(const HttpAnswer& answer, const std::string& current_etag) {
   return {};
 }
 
-constexpr std::string_view not_armazem = "the answer does not come from Armazém";
-
-// Any web server can answer 200, for example with a maintenance page.
-bool is_from_armazem(const HttpRequest& request, const HttpAnswer& success) {
-  if (success.header("Armazem-Version") || success.header("Armazem-Source")) return true;
-  // The other answers have neither header.
-  const std::string_view target = request.target;
-  const std::string_view body = success.body;
-  if (target.starts_with("/watch")) return success.header("Content-Type").value_or("").starts_with("text/event-stream");
-  if (target == "/batch") return body.starts_with("{\"results\":");
-  if (target == "/access") return body.contains("\"value_max_bytes\":");
-  if (target.starts_with("/store?")) return body.starts_with("{\"deleted\":") || body.starts_with("{\"count\":");
-  if (!target.contains("?upload=")) return false;
-  return target.contains("&last") ? body.contains("\"outcome\":") : success.status == 204;
-}
-
 constexpr std::size_t api_key_bytes_max = 4096;
 constexpr std::size_t api_key_file_bytes_max = 64 * 1024;
 
@@ -131,9 +115,9 @@ int run_client(const ClientOptions& options, const TimeSource& time) {
 
 Task<Result<void>> ClientSession::exchange(HttpClient& connection, HttpRequest request, Deadline deadline,
                                            HttpAnswer& answer) {
-  const auto check = [&request, &answer]() -> Result<void> {
+  const auto check = [this, &request, &answer]() -> Result<void> {
     if (!is_from_armazem(request, answer)) return fail(ErrorCode::data_damaged, std::string(not_armazem));
-    if (answer.status == 202) return fail(only_queued());
+    if (answer.status == 202 && !options.queued) return fail(only_queued());
     return {};
   };
   const BodySink* const sink = request.sink;
@@ -164,6 +148,20 @@ Task<void> ClientSession::pause(int failures) {
   constexpr std::chrono::milliseconds shortest{100};
   constexpr std::chrono::milliseconds longest{5'000};
   co_await sleep_until(time.now() + backoff(shortest, longest, failures, random));
+}
+
+bool is_from_armazem(const HttpRequest& request, const HttpAnswer& success) {
+  if (success.header("Armazem-Version") || success.header("Armazem-Source")) return true;
+  // The other answers have neither header.
+  const std::string_view target = request.target;
+  const std::string_view body = success.body;
+  if (target.starts_with("/watch")) return success.header("Content-Type").value_or("").starts_with("text/event-stream");
+  if (target == "/batch") return body.starts_with("{\"results\":");
+  if (target.starts_with("/health/ready")) return body.starts_with(R"({"status":"ready")");
+  if (target == "/access") return body.contains("\"value_max_bytes\":");
+  if (target.starts_with("/store?")) return body.starts_with("{\"deleted\":") || body.starts_with("{\"count\":");
+  if (!target.contains("?upload=")) return false;
+  return target.contains("&last") ? body.contains("\"outcome\":") : success.status == 204;
 }
 
 Error only_queued() { return {ErrorCode::outcome_unknown, "the write is queued, but not applied yet"}; }

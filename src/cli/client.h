@@ -74,6 +74,7 @@ struct ClientOptions : ServerAccess {
   std::string if_match;
   std::string if_none_match;
   bool create_only = false;
+  bool queued = false;  // A cluster may answer before the write is applied.
   bool raw = false;  // get: the flat form of a collection
   bool strong = false;
   std::string min_version;
@@ -127,8 +128,11 @@ struct Failure {
 [[nodiscard]] Failure failure_of(const Error& error, std::string_view url);  // no answer
 // For the last line of a list that the server could not continue. Another attempt may succeed.
 [[nodiscard]] Failure failure_in_list(std::string_view problem_line);
-// For a 202, which no command asks for: the write may still be applied.
+// For a 202 that the command has not asked for: the write may still be applied.
 [[nodiscard]] Error only_queued();
+// Any web server can answer 200, for example with a maintenance page.
+[[nodiscard]] bool is_from_armazem(const HttpRequest& request, const HttpAnswer& success);
+inline constexpr std::string_view not_armazem = "the answer does not come from Armazém";
 // Returns a name like "not-found", or nothing if the answer is no problem of ours.
 [[nodiscard]] std::string problem_type_of(const HttpAnswer& answer);
 
@@ -146,7 +150,8 @@ struct ClientSession {
   HttpClient client{loop, sweeper, endpoint};
   std::minstd_rand random{std::random_device{}()};
 
-  // Every request of a command passes here. A success that is not Armazém's is an error, and so is a 202.
+  // Every request of a command passes here. A success that is not Armazém's is an error, and so is a 202
+  // without --queued.
   Task<Result<void>> exchange(HttpClient& connection, HttpRequest request, Deadline deadline, HttpAnswer& answer);
   // On the session's own connection; waits for options.timeout at most.
   Task<Result<void>> exchange(HttpRequest request, HttpAnswer& answer);

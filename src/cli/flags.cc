@@ -236,6 +236,10 @@ std::vector<CommandSpec> client_commands(ClientOptions& options) {
   const FlagSpec if_match{"--if-match", "version", "Only if the key has this version; '*': any version",
                           into(options.if_match, parse_header)};
   const FlagSpec quiet{"--quiet", "", "Print neither progress nor summary", into(options.quiet)};
+  const auto queued_unless = [&options](std::vector<std::string> others) {
+    return FlagSpec{"--queued", "", "Do not wait until a cluster has applied it; print 'queued' or 'applied' first",
+                    into(options.queued), std::move(others)};
+  };
   const auto literal_value = [&options](const std::string& text) {
     options.value_is_literal = true;
     return into(options.value)(text);
@@ -264,7 +268,8 @@ std::vector<CommandSpec> client_commands(ClientOptions& options) {
        {"--keep-ttl", "", "If the key exists, keep its expiry; --ttl is then only for a new key",
         into(options.keep_ttl)},
        if_match,
-       {"--create-only", "", "Only if the key does not exist", into(options.create_only), {"--if-match"}}});
+       {"--create-only", "", "Only if the key does not exist", into(options.create_only), {"--if-match"}},
+       queued_unless({"--if-match", "--create-only", "--keep-ttl"})});
   FlagSpec deleted = key;
   deleted.required = false;
   add(delete_key, "delete", "Remove a key, or all keys with a prefix.", delete_examples,
@@ -276,6 +281,7 @@ std::vector<CommandSpec> client_commands(ClientOptions& options) {
         into(options.prefix, parse_prefix_to_delete),
         {"KEY", "--if-match"}},
        {"--yes", "", "With --prefix: do not ask", into(options.yes)},
+       queued_unless({"--if-match", "--prefix"}),
        quiet});
   const auto ttl_or_none = [&options](const std::string& text) {
     return io::lower_case(text) == "none" ? Result<void>() : into(options.ttl, parse_ttl)(text);

@@ -125,22 +125,34 @@ std::string type_to_put(const ClientOptions& options) {
   return value_is_typed(options) ? "text/plain; charset=utf-8" : "application/octet-stream";
 }
 
-std::string put_headers(const ClientSession& session) {
+std::string write_headers(const ClientSession& session) {
   const ClientOptions& options = session.options;
   std::string headers = session.headers;
+  if (!options.if_match.empty()) add_header(headers, "If-Match", as_etag(options.if_match));
+  if (options.queued) add_header(headers, "Prefer", "respond-async");
+  return headers;
+}
+
+std::string put_headers(const ClientSession& session) {
+  const ClientOptions& options = session.options;
+  std::string headers = write_headers(session);
   add_header(headers, "Content-Type", type_to_put(options));
   if (options.ttl) add_header(headers, "Armazem-TTL", std::to_string(options.ttl->count() / 1000));
   if (options.create_only) add_header(headers, "If-None-Match", "*");
-  if (!options.if_match.empty()) add_header(headers, "If-Match", as_etag(options.if_match));
   return headers;
 }
 
 int print_write(const ClientOptions& options, const HttpAnswer& answer) {
   const std::string_view version = answer.header("Armazem-Version").value_or("");
+  const bool applied = answer.status != 202;
+  if (!options.json && options.queued) {
+    return print_out((applied ? "applied " : "queued ") + std::string(version) + "\n");
+  }
   if (!options.json) return options.command == put_key ? print_out(std::string(version) + "\n") : client_exit::done;
   std::string line = "{\"key\":" + json_string(options.key);
   append_json_member(line, "version", version);
   line.append(",\"status\":").append(std::to_string(answer.status));
+  if (options.queued) line.append(",\"applied\":").append(applied ? "true" : "false");
   return print_json(line + "}\n");
 }
 
@@ -305,9 +317,7 @@ Task<int> put_key(ClientSession& session) {
 Task<int> delete_key(ClientSession& session) {
   const ClientOptions& options = session.options;
   if (!options.prefix.empty()) return delete_prefix(session);
-  std::string headers = session.headers;
-  if (!options.if_match.empty()) add_header(headers, "If-Match", as_etag(options.if_match));
-  return ask(session, "DELETE", target_of(options), std::move(headers), {}, print_write);
+  return ask(session, "DELETE", target_of(options), write_headers(session), {}, print_write);
 }
 
 Task<int> touch_key(ClientSession& session) {

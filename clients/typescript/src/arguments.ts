@@ -43,7 +43,7 @@ function unknownOptions(call: string, options: unknown, known: string[]): string
 
 function noSuchOption(call: string, name: string, known: string[]): string {
   const meant = meantBy(name, known);
-  return `${call} has no option "${name}". ${meant ? `Did you mean "${meant}"?` : `It has: ${known.join(', ')}.`}`;
+  return `${call} has no option "${name}". ${meant ? `Did you mean "${meant}"?` : `It has: ${known.join(', ') || 'none'}.`}`;
 }
 
 export function checkOptions(call: string, options: unknown, known: string[]): void {

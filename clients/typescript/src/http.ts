@@ -25,6 +25,7 @@ export interface Answer {
 
 const pause_ms_min = 50;
 const pause_ms_max = 2_000;
+export const queued = { Prefer: 'respond-async' };
 export const urn = 'urn:armazem:problem:';
 const errors = new Map([[401, KeyRequired], [403, Forbidden], [404, TooOld], [405, TooOld], [412, Conflict]]);
 // Includes answers after which the outcome of a write is unknown: its Idempotency-Key makes the repetition safe.
@@ -69,6 +70,7 @@ export class Http {
       const response = await fetch(this.#url + path, how);
       const body = isStream && response.ok ? new Uint8Array() : new Uint8Array(await response.arrayBuffer());
       this.#judge(path, response, body);
+      if (response.status === 202 && headers.Prefer !== queued.Prefer) throw notApplied();
       if (signal && !isStream) abort.abort();  // removes the listener
       return { response, body, abort };
     } catch (error) {
@@ -84,10 +86,7 @@ export class Http {
 
   /** Every answer passes here. A redirect is an error, because it often leads to a page for signing in. */
   #judge(path: string, { ok, status, headers }: Response, body: Uint8Array) {
-    if (ok && isFromArmazem(path, headers, body)) {
-      if (status === 202) throw notApplied();
-      return;
-    }
+    if (ok && isFromArmazem(path, headers, body)) return;
     const problem = ok ? undefined : problemIn(body);
     if (problem?.type === `${urn}not-found`) return;
     if (problem) throw errorOf(status, problem, headers);
@@ -104,7 +103,7 @@ function isFromArmazem(path: string, headers: Headers, body: Uint8Array): boolea
   return headers.has('Armazem-Version') || headers.has('Armazem-Source');
 }
 
-/** The error for a 202, which this package never asks for. A repetition of the write gets its outcome. */
+/** The error for a 202 that was not asked for. A repetition of the write gets its outcome. */
 export const notApplied = (): ArmazemError => new Unreachable('The write is queued, but not applied yet.', undefined, 0);
 
 export function errorOf(status: number, problem: Problem, headers: Headers): ArmazemError {

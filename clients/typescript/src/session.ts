@@ -43,7 +43,7 @@ export class Session {
     return answer;
   }
 
-  /** Returns when the write is applied. */
+  /** Returns when the write is applied, unless `fields` allow it to be queued. */
   async write(method: string, key: string, fields: Fields, body?: Uint8Array): Promise<Response> {
     const headers = { ...fields, 'Idempotency-Key': randomId() };
     const { response } = await this.http.request({ method, path: pathOf(key), headers, body });

@@ -1,12 +1,12 @@
 import {
-  checkOptions, checkStoreOptions, conditionFields, expiryFields, flagOf, keysOf, pairsOf, textOf, timeoutOf,
-  versionIn,
+  checkOptions, checkStoreOptions, conditionFields, expiryFields, type Fields, flagOf, keysOf, pairsOf, textOf,
+  timeoutOf, versionIn,
 } from './arguments.js';
 import { collectionTypeOf, membersIn, type MembersPage } from './collection.js';
 import type { Member } from './collection_values.js';
 import { Conflict } from './errors.js';
 import { parseJson } from './exact_json.js';
-import { Http, sleep } from './http.js';
+import { Http, queued, sleep } from './http.js';
 import { Lease } from './lease.js';
 import {
   addOperation, entryOf, inParts, type Listed, operation, operationsOf, putOperation, putOptions, touchOperation,
@@ -14,7 +14,7 @@ import {
 import { headerOf, Session, strong } from './session.js';
 import type { Transaction } from './transaction.js';
 import type {
-  AddOptions, Change, Entry, Lock, LockOptions, PutOptions, StoreOptions, WatchOptions,
+  AddOptions, Change, Entry, Lock, LockOptions, PutOptions, Receipt, StoreOptions, WatchOptions,
 } from './types.js';
 import { encode, type Encoded, encodeLike } from './values.js';
 import { changes } from './watch.js';
@@ -59,6 +59,19 @@ export class Store {
     checkOptions('delete()', options, ['ifVersion']);
     const { status } = await this.#session.write('DELETE', textOf('key', key), conditionFields(options));
     return status !== 404;
+  }
+
+  /** As `put()`, but may return when a cluster has only queued the write. It takes no condition. */
+  async putQueued(key: string, value: unknown, options: { ttl?: number } = {}): Promise<Receipt> {
+    checkOptions('putQueued()', options, ['ttl']);
+    const { type, body } = encode(value);
+    return this.#queue('PUT', textOf('key', key), { ...expiryFields(options.ttl), 'Content-Type': type }, body);
+  }
+
+  /** As `delete()`, but may return when a cluster has only queued the write. It takes no condition. */
+  async deleteQueued(key: string, options: Record<string, never> = {}): Promise<Receipt> {
+    checkOptions('deleteQueued()', options, []);  // A condition must not be dropped silently.
+    return this.#queue('DELETE', textOf('key', key), {});
   }
 
   /**
@@ -226,6 +239,11 @@ export class Store {
       yield* page.entries;
       after = page.next ? `&after=${page.next}` : '';
     } while (after);
+  }
+
+  async #queue(method: string, key: string, fields: Fields, body?: Uint8Array): Promise<Receipt> {
+    const response = await this.#session.write(method, key, { ...fields, ...queued }, body);
+    return { key, version: headerOf(response, 'Armazem-Version'), applied: response.status !== 202 };
   }
 
   async #put(key: string, value: Encoded, options: PutOptions): Promise<string> {

@@ -26,6 +26,14 @@ export interface PutOptions {
   ifAbsent?: boolean;
 }
 
+/** The result of a write that may be queued. */
+export interface Receipt {
+  key: string;
+  version: string;
+  /** If false, it is only durable in a cluster's queue, and `GET /operations/{version}?key={key}` tells its outcome. */
+  applied: boolean;
+}
+
 export type Change<T = unknown> =
   /** `value` is undefined only with `keysOnly`, and for a collection above `--value-max`. */
   | { type: 'put'; key: string; version: string; value: T | undefined; expiresAt: Date | null }

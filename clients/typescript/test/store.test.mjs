@@ -180,6 +180,33 @@ test('a write that is only queued is no success', async (t) => {
   assert.deepEqual(new Set(asked), new Set([undefined]));
 });
 
+test('a queued write says that it is not applied', async (t) => {
+  const asked = [];
+  const { url } = await answering(t, ({ method, headers }, response) => {
+    asked.push([method, headers.prefer, headers['armazem-ttl']]);
+    response.writeHead(202, { 'Armazem-Version': 'v' }).end();
+  });
+  const client = new Store({ url, timeout });
+  const receipt = { key: 'a', version: 'v', applied: false };
+  assert.deepEqual([await client.putQueued('a', 1, { ttl: 60 }), await client.deleteQueued('a')], [receipt, receipt]);
+  await assert.rejects(client.putQueued('a', 1, { ifAbsent: true }), TypeError);
+  await assert.rejects(client.deleteQueued('a', { ifVersion: 'v' }), TypeError);
+  assert.deepEqual(asked, [['PUT', 'respond-async', '60'], ['DELETE', 'respond-async', undefined]]);
+});
+
+test('a client reads its own queued writes', async () => {
+  const key = newPrefix();
+  const { version } = await store.putQueued(key, { a: 1 });
+  assert.deepEqual(await store.get(key), { value: { a: 1 }, version, contentType: 'application/json', expiresAt: null });
+  await store.deleteQueued(key);
+  assert.equal(await store.get(key), null);
+});
+
+test('a write that is applied at once says so', async (t) => {
+  const { url } = await answering(t, (_, response) => response.writeHead(201, { 'Armazem-Version': 'v' }).end());
+  assert.deepEqual(await new Store({ url, timeout }).putQueued('a', 1), { key: 'a', version: 'v', applied: true });
+});
+
 test('a server whose clock was set back is asked for the newest value instead', async (t) => {
   const { url } = await answering(t, ({ method, headers }, response) => {
     const isAhead = method === 'GET' && headers['armazem-min-version'];

@@ -252,6 +252,23 @@ def test_a_write_that_is_only_queued_is_no_success(open_store, fake_server, call
     assert len(set(server.requests)) == 1 and b"Prefer" not in server.requests[0]
 
 
+def test_a_queued_write_says_that_it_is_not_applied(open_store, fake_server):
+    server = fake_server(answer(202, {}, f"Armazem-Version: {VERSION}\r\n"))
+    store = open_store(url_of(server))
+    assert store.put_queued("k", 1) == store.delete_queued("k") == armazem.Receipt("k", VERSION, applied=False)
+    assert [b"Prefer: respond-async\r\n" in request for request in server.requests] == [True, True]
+
+
+def test_one_server_applies_a_queued_write_at_once(open_store, own_server, key):
+    store = open_store(url_of(own_server))
+    receipt = store.put_queued(key, {"a": 1}, ttl=600)
+    entry = store.get(key)
+    assert receipt == armazem.Receipt(key, entry.version, applied=True)
+    assert entry.value == {"a": 1} and entry.expires_at
+    assert store.delete_queued(key).applied and store.get(key) is None
+    assert store.delete_queued(key).applied
+
+
 @pytest.mark.parametrize("status", [200, 204, 302, 307])
 def test_another_web_server_is_never_a_success(open_store, fake_server, server, key, status):
     page = "" if status == 204 else "<html>Back soon</html>"

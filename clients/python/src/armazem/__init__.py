@@ -9,6 +9,7 @@
 from .async_lock import AsyncLock
 from .async_store import AsyncStore
 from .collection import HashValue, ListValue, SetValue, SortedSetValue
+from .entries import Receipt
 from .errors import ArmazemError, Conflict, Forbidden, KeyRequired, LockLost, OutOfRange, Refused, TooOld, Unreachable
 from .lock import Lock
 from .operations import Transaction
@@ -17,6 +18,6 @@ from .watch import Watch
 
 __all__ = [
     "ArmazemError", "AsyncLock", "AsyncStore", "Change", "Conflict", "Entry", "Forbidden", "HashValue", "KeyRequired",
-    "ListValue", "Lock", "LockLost", "OutOfRange", "Refused", "SetValue", "SortedSetValue", "Store", "TooOld",
-    "Transaction", "Unreachable", "Watch",
+    "ListValue", "Lock", "LockLost", "OutOfRange", "Receipt", "Refused", "SetValue", "SortedSetValue", "Store",
+    "TooOld", "Transaction", "Unreachable", "Watch",
 ]

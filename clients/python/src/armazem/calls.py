@@ -24,7 +24,7 @@ from .arguments import (
     version_in,
 )
 from .collection import collection_type_of, members_in
-from .entries import Entry
+from .entries import Entry, Receipt
 from .errors import Conflict
 from .exact_json import parse_json
 from .network import Network, Request
@@ -37,7 +37,7 @@ from .operations import (
     put_operation,
 )
 from .session import STRONG, Session, Versions
-from .transport import Transport
+from .transport import QUEUED, Transport
 from .values import encode, encode_like
 
 # A cluster lets a write wait about 10 s for a failover. This leaves time to repeat it.
@@ -70,6 +70,13 @@ class Calls:
     async def delete(self, key: str, *, if_version: str | NotGiven | None = NOT_GIVEN) -> bool:
         answer = await self._session.write("DELETE", text_of("key", key), condition_headers(if_version), None)
         return answer.status != 404
+
+    async def put_queued(self, key: str, value: Any, *, ttl: float | timedelta | None = None) -> Receipt:
+        content_type, body = encode(value)
+        return await self._queue("PUT", key, {**expiry_headers(ttl), "Content-Type": content_type}, body)
+
+    async def delete_queued(self, key: str) -> Receipt:
+        return await self._queue("DELETE", key, {}, None)
 
     async def add(
         self,
@@ -115,6 +122,11 @@ class Calls:
 
     async def transact(self, transaction: Transaction) -> list[Any]:
         return await self._session.transact(operations_of(transaction))
+
+    async def _queue(self, method: str, key: str, headers: dict[str, str], body: bytes | None) -> Receipt:
+        key = text_of("key", key)
+        answer = await self._session.write(method, key, {**headers, **QUEUED}, body)
+        return Receipt(key, answer.header("Armazem-Version"), applied=answer.status != 202)
 
     async def _update(
         self, key: str, change: Callable[[Any], Awaitable[Any]], ttl: object, keep_ttl: bool | None

@@ -1,4 +1,4 @@
-"""What reads and watches return."""
+"""What reads, watches and queued writes return."""
 
 from __future__ import annotations
 
@@ -29,6 +29,16 @@ class Change:
     version: str = ""
     value: Any = None
     expires_at: datetime | None = None
+
+
+@dataclass(frozen=True)
+class Receipt:
+    """The result of a write that may be queued. Unless it is `applied`, it is only durable in a cluster's queue, and
+    `GET /operations/{version}?key={key}` tells its outcome."""
+
+    key: str
+    version: str
+    applied: bool
 
 
 def time_of(text: str | None) -> datetime | None:

@@ -75,7 +75,7 @@ class Session:
     async def write(
         self, method: str, key: str, headers: dict[str, str], body: bytes | None, deadline: float | None = None
     ) -> Answer:
-        """Returns when the write is applied."""
+        """Returns when the write is applied, unless `headers` allow it to be queued."""
         headers = {**headers, "Idempotency-Key": uuid.uuid4().hex}
         answer = await self.transport.request(Request(method, f"/store/{quote(key, safe='')}", headers, body), deadline)
         self.versions.remember(key, answer.header("Armazem-Version"))

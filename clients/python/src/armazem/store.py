@@ -10,7 +10,7 @@ from typing import Any, Callable
 from .arguments import NOT_GIVEN, NotGiven
 from .blocking_network import BlockingNetwork, run
 from .calls import TIMEOUT_SECONDS, Calls, MemberPages, Pages, open_session
-from .entries import Change, Entry, entry_of
+from .entries import Change, Entry, Receipt, entry_of
 from .lease import Lease
 from .lock import Lock
 from .network import Address
@@ -66,6 +66,14 @@ class Store:
     def delete(self, key: str, *, if_version: str | NotGiven | None = NOT_GIVEN) -> bool:
         """Returns whether the key existed."""
         return run(self._calls.delete(key, if_version=if_version))
+
+    def put_queued(self, key: str, value: Any, *, ttl: float | timedelta | None = None) -> Receipt:
+        """As `put()`, but may return when a cluster has only queued the write. It takes no condition."""
+        return run(self._calls.put_queued(key, value, ttl=ttl))
+
+    def delete_queued(self, key: str) -> Receipt:
+        """As `delete()`, but may return when a cluster has only queued the write. It takes no condition."""
+        return run(self._calls.delete_queued(key))
 
     def add(self, key: str, amount: int = 1, *, min: int | None = None, max: int | None = None,
             ttl: float | timedelta | None = None, if_version: str | NotGiven | None = NOT_GIVEN) -> int:

@@ -13,6 +13,7 @@ from .errors import ArmazemError, Conflict, Forbidden, KeyRequired, OutOfRange, 
 from .network import Answer, Network, Request
 
 PAUSE_SECONDS_MIN, PAUSE_SECONDS_MAX = 0.05, 2.0
+QUEUED = {"Prefer": "respond-async"}
 
 URN = "urn:armazem:problem:"
 ERRORS = {401: KeyRequired, 403: Forbidden, 404: TooOld, 405: TooOld, 412: Conflict}
@@ -66,7 +67,7 @@ class Transport:
     def _judge(self, request: Request, answer: Answer) -> Answer:
         """Every answer passes here. A redirect is an error, because it often leads to a page for signing in."""
         if answer.status < 300 and _is_from_armazem(request, answer):
-            if answer.status == 202:
+            if answer.status == 202 and request.headers.get("Prefer") != QUEUED["Prefer"]:
                 raise not_applied()
             return answer
         problem = _problem_in(answer.body) if answer.status >= 300 else {}
@@ -89,7 +90,7 @@ def _is_from_armazem(request: Request, success: Answer) -> bool:
 
 
 def not_applied() -> ArmazemError:
-    """The error for a 202, which this library never asks for. A repetition of the write gets its outcome."""
+    """The error for a 202 that was not asked for. A repetition of the write gets its outcome."""
     return Unreachable("The write is queued, but not applied yet.", retry_after=0)
 
 
