@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "access/key_ring.h"
+#include "cli/client.h"
 #include "cli/command.h"
 #include "client/http_client.h"
 #include "core/limits.h"
@@ -283,15 +284,18 @@ Result<HttpAnswer> ask_readiness(const Settings& settings, const TimeSource& tim
     if (!context) return fail(std::move(context.error()));
     endpoint.tls = std::move(*context);
   }
+  const HttpRequest request{.target = "/health/ready?verbose",
+                            .headers = "User-Agent: armazem-health\r\nConnection: close\r\n"};
   HttpAnswer answer;
   // NOLINTNEXTLINE(cppcoreguidelines-avoid-capturing-lambda-coroutines): it outlives its run
   const ServerWork ask = [&](io::IoLoop& loop, Sweeper& sweeper) -> Task<Result<void>> {
     HttpClient client(loop, sweeper, endpoint, answer_bytes_max);
-    const HttpRequest request{.target = "/health/ready?verbose",
-                              .headers = "User-Agent: armazem-health\r\nConnection: close\r\n"};
     co_return co_await client.exchange(request, Deadline::after(time.now(), timeout), answer);
   };
   if (const Result<void> done = run_with_server(endpoint, time, ask); !done) return fail(done.error());
+  if (answer.status < 300 && !cli::is_from_armazem(request, answer)) {
+    return fail(ErrorCode::data_damaged, std::string(cli::not_armazem));
+  }
   return answer;
 }
 

@@ -43,6 +43,12 @@ def test_not_ready(start_server):
     assert done.returncode == 1 and '"status":"not-ready"' in done.stdout, done
 
 
+@pytest.mark.parametrize("body", [b"<html>Back soon</html>", b'{"status":"ok"}', b""])
+def test_another_web_server(fake_server, body):
+    done = health(fake_server(b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body)).address)
+    assert done.returncode == 1 and "does not come from Armazém" in done.stderr and done.stdout == "", done
+
+
 def test_nobody_there(start_server):
     server = start_server()
     address = server.address
