@@ -24,6 +24,9 @@ void take_info(std::string_view info, std::optional<int> wanted, RedisSurvey& su
   std::uint64_t with_expiring_fields = 0;
   for (const std::string_view line : split(info, '\n')) {
     survey.is_cluster = survey.is_cluster || line.starts_with("cluster_enabled:1");
+    if (const std::uint64_t functions = number_after(line, "number_of_functions:"); functions > 0) {
+      survey.losses.push_back(std::to_string(functions) + " functions are not copied");
+    }
     if (!line.starts_with("db")) continue;
     const std::uint64_t database = number_after(line, "db");
     if (wanted && database != static_cast<std::uint64_t>(*wanted)) continue;

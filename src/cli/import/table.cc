@@ -15,7 +15,11 @@ namespace {
 class TableSource final : public EntrySource {
  public:
   TableSource(TextInput& input, TableLayout layout) : input_(input), layout_(std::move(layout)) {
-    if (layout_.title_line != 0) note(layout_.title_line, "the text above the header is not imported");
+    if (layout_.row_above_header != 0) {
+      lose(layout_.row_above_header, "rows above the header are not imported; move the header to the top");
+    } else if (layout_.title_line != 0) {
+      note(layout_.title_line, "the text above the header is not imported");
+    }
   }
 
   NextEntry next() override {

@@ -101,7 +101,9 @@ std::optional<TableLayout> layout_with_header(HeadLines lines, std::size_t first
       if (!layout) continue;
       layout->lines_before = i + 1;
       for (std::size_t above = i; above > first; --above) {
-        if (cells_used_in(lines[above - 1], separator) > 0) layout->title_line = above;
+        const std::size_t cells = cells_used_in(lines[above - 1], separator);
+        if (cells > 0) layout->title_line = above;
+        if (cells > 1) layout->row_above_header = above;
       }
       return layout;
     }

@@ -25,6 +25,7 @@ struct TableLayout {
   Column type, database;  // They are not imported, but may show that the table is a dump of Redis.
   std::vector<std::size_t> other_columns;  // They are not imported.
   std::uint64_t title_line = 0;            // the first line above the header that has text; 0: none
+  std::uint64_t row_above_header = 0;      // the first such line with several cells, which may be data; 0: none
 
   // `armazem export` wrote it, and put an apostrophe before cells that a spreadsheet would change.
   [[nodiscard]] bool is_ours() const noexcept { return value && value_base64 && content_type; }

@@ -35,6 +35,12 @@ def test_another_encoding_is_named(folder, encoding, text):
     assert folder.values() == {"a": text}
 
 
+def test_a_table_that_was_sorted_with_its_header(folder):
+    refused = folder.take("a,new\nb,2\nkey,value\nl,3\n", name="file.csv")
+    assert refused.code != 0 and "line 1: rows above the header" in refused.err, refused
+    assert "--allow-incomplete" in refused.err and folder.values() == {"a": "stored"}
+
+
 def test_another_encoding_shows_late(folder):
     refused = folder.take(("key;value\n" + "a;new\n" * 60_000 + "hasło;Łódź\n").encode("cp1250"))
     assert refused.code == 3 and "line 60002: it is not UTF-8" in refused.err, refused
@@ -96,6 +102,16 @@ def test_the_json_of_get_is_imported(folder):
     line = finish(start("get", "--url", url_of(folder.server), "--json", f"{folder.prefix}a")).out
     done = folder.take(line, "--as-new")
     assert done.code == 0 and folder.values()[f"{folder.prefix}a"] == "stored", done
+
+
+@pytest.mark.slow
+def test_functions_stop_the_copy_of_a_server(folder, tmp_path):
+    volume = Volume(tmp_path)
+    with volume.theirs(server="valkey-9.1") as valkey:
+        library = "#!lua name=shop\nredis.register_function('one', function() return 1 end)"
+        assert valkey("FUNCTION", "LOAD", library) == b"shop"
+        refused = folder.run("import", "--from", "redis://{}:{}".format(*volume.address))
+        assert refused.code == 3 and "1 functions are not copied" in refused.err, refused
 
 
 @pytest.mark.slow
