@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <ctime>
+#include <regex>
 #include <sstream>
 #include <string>
 #include <utility>
@@ -62,6 +63,9 @@ std::optional<std::uint64_t> unix_time_with_fraction(std::string_view text) {
 
 // It reads "2026-12-29 14:03", with optional seconds and offset. A time without an offset is local.
 std::optional<std::uint64_t> date_and_time(const std::string& text) {
+  // The library alone would also take "14:03 07" for a time with an offset, and 99 seconds.
+  static const std::regex shape(R"([-\d]{10} +\d?\d:[0-5]\d(:[0-5]\d(\.\d+)?)?( ?[+-](0\d|1[0-4])(:?[0-5]\d)?)?)");
+  if (!std::regex_match(text, shape)) return std::nullopt;
   for (const std::string format : {" %R", " %T", " %R %z", " %T %z", " %R %Ez", " %T %Ez"}) {
     std::chrono::sys_days day;
     std::chrono::nanoseconds clock{};
@@ -83,6 +87,7 @@ std::optional<std::uint64_t> time_on_calendar(std::string text, std::uint64_t no
   }
   if (text.size() == date_chars) text += " 00:00";
   if (text.find('t') == date_chars) text[date_chars] = ' ';
+  std::ranges::replace(text, ',', '.');
   for (const std::string_view utc : {"z", "utc"}) {
     if (text.ends_with(utc)) text.replace(text.size() - utc.size(), utc.size(), "+00");
   }
