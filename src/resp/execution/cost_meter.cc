@@ -141,7 +141,7 @@ bool CostMeter::affords_block(double bytes) noexcept {
   const std::size_t most =
       std::max({ordinary::block_bytes_max, limits_.value_bytes_max, lua_bytes_in(limits_.time.total)});
   if (!limits_.is_large || bytes > static_cast<double>(most + lua_header_bytes)) {
-    exceed(std::to_string(most) + " bytes for one string or table (--script-time-between-commands)");
+    exceed(std::to_string(most) + " bytes for one string or table (--script-time)");
   }
   return goes_on();
 }
