@@ -1,4 +1,4 @@
-# PostgreSQL, Patroni and etcd from Debian's packages, for ./start.sh --docker --store patroni. The major version
+# PostgreSQL, Patroni and etcd from Debian's packages, for ./start.sh --docker. The major version
 # is fixed, because another one cannot open existing data.
 ARG BASE=debian:bookworm-slim
 FROM ${BASE}

@@ -54,11 +54,11 @@ def parse(arguments):
     start = actions.add_parser(
         "start", prog="./start.sh --docker", formatter_class=argparse.RawDescriptionHelpFormatter,
         description="Starts the whole system in containers and waits until all of it is healthy: NGINX, API, workers,\n"
-                    "Redis Cluster (6), RabbitMQ (3), HAProxy, and CockroachDB (3) or PostgreSQL (3 or 1).\n"
+                    "Redis Cluster (6), RabbitMQ (3), HAProxy, and PostgreSQL (3 or 1) or CockroachDB (3).\n"
                     "The first start then checks it with a write, a read, a conditional write, a list and a watch.",
         epilog="examples:\n"
                "  ./start.sh --docker                       on http://127.0.0.1:8000\n"
-               "  ./start.sh --docker --store patroni       PostgreSQL on three nodes instead of CockroachDB\n"
+               "  ./start.sh --docker --store cockroach     CockroachDB instead of PostgreSQL\n"
                "  ./start.sh --docker --api 5 --workers 5   scales a running system\n"
                "  ./start.sh --docker --status              health, and whether the next failure is survived\n"
                "  ./start.sh --docker --backup monday.dump  while it runs; --restore monday.dump goes back to it\n"
@@ -66,15 +66,14 @@ def parse(arguments):
                "docs/cluster/containers.md has the details.")
     start.add_argument("--data", **data)
     start.add_argument("--store", choices=sorted(STORES), type=one_server_as("postgres"),
-                       help="the SQL store: CockroachDB on three nodes (the default), PostgreSQL on three nodes (patroni),\n"
-                            "or one PostgreSQL server (postgres, or single). Chosen at the first start")
+                       help="the SQL store: PostgreSQL on three nodes (patroni, the default), one PostgreSQL server\n"
+                            "(postgres, or single), or CockroachDB on three nodes (not tested). Chosen at the first start")
     apis = start.add_argument("--api", dest="apis", type=count, metavar="N", help="API containers (default 3)")
     add_spelling(start, apis, "--apis")
     start.add_argument("--workers", type=count, metavar="N", help="worker containers (default 3)")
     start.add_argument("--port", type=port, metavar="N", help="port of the API (default 8000)")
     start.add_argument("--redis-port", type=or_none(port), metavar="N",
-                       help="also speak the Redis protocol, on this port; 'none' (the default) turns it off again.\n"
-                            "Job queues need 'redis-proxy-hand-over = true' in the file of --config")
+                       help="also speak the Redis protocol, on this port; 'none' (the default) turns it off again")
     start.add_argument("--hosts", type=host_names, metavar="NAMES",
                        help="host names that clients use besides localhost and IP addresses, separated by commas")
     start.add_argument("--rabbitmq-console", type=port, metavar="N", help="port of RabbitMQ's console (default 15672)")

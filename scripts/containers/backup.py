@@ -79,7 +79,7 @@ def nodes_of(deployment: Deployment) -> dict[str, Store]:
 
 def require_postgres(deployment: Deployment) -> None:
     if deployment.choices.store == "cockroach":
-        for_new = "--restore needs PostgreSQL; add --store patroni."
+        for_new = "--restore needs PostgreSQL; leave out --store cockroach."
         raise ValueError(for_new if deployment.is_new() else backup.ONLY_POSTGRES)
 
 

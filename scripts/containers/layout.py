@@ -46,7 +46,7 @@ class Choices:
     rabbitmq_console: int = 15672
     cockroach_console: int = 8080
     net: str = ""
-    store: str = "cockroach"
+    store: str = "patroni"
     apis: int = 3
     workers: int = 3
     hosts: str = ""  # host names of NGINX besides localhost and addresses, separated by commas

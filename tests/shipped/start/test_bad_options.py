@@ -78,17 +78,21 @@ def words(options):
         ({"info": machine(), "compose": 1}, "Compose is not installed in version 2", "apt install docker-compose"),
         ({"info": machine(cpus=1)}, "has 1 CPU and the system needs 2", "give its machine more"),
         ({"info": machine(memory=1.9 * GIB)}, "has 1.9 GiB of memory", "run one server"),
-        ({"info": machine(memory=3.8 * GIB)}, "needs 6 GiB with --store cockroach", "use --store patroni"),
     ],
 )
 def test_docker_cannot_run_the_system(start, tmp_path, docker, cause, remedy):
     assert_one_sentence(start("--docker", **docker), cause, remedy, tmp_path)
 
 
+def test_cockroachdb_needs_more_memory(start, tmp_path):
+    text = start("--docker", "--store", "cockroach", info=machine(memory=3.8 * GIB))
+    assert_one_sentence(text, "needs 6 GiB with --store cockroach", "use --store patroni", tmp_path)
+
+
 @pytest.mark.parametrize("option", ["--port", "--rabbitmq-console", "--cockroach-console"])
 def test_a_port_is_taken(start, tmp_path, free_ports, option):
     with socket.create_server(("127.0.0.1", free_ports[option])):
-        text = start("--docker", *words(free_ports), info=machine())
+        text = start("--docker", "--store", "cockroach", *words(free_ports), info=machine())
     assert_one_sentence(text, f"port {free_ports[option]} cannot be used", f"{option} N", tmp_path)
 
 
@@ -98,7 +102,7 @@ def test_a_port_is_taken(start, tmp_path, free_ports, option):
         (["--status"], "nothing was ever started", "./start.sh --docker"),
         (["--backup", "monday.dump"], "nothing was ever started", "./start.sh --docker"),
         (["--backup", "monday.dump", "--api", 2], "--api would have no effect", "leave it out"),
-        (["--restore", "monday.dump"], "--restore needs PostgreSQL", "--store patroni"),
+        (["--restore", "monday.dump", "--store", "cockroach"], "--restore needs PostgreSQL", "leave out --store"),
     ],
 )
 def test_status_backup_and_restore_need_a_fitting_system(start, tmp_path, options, cause, remedy):
@@ -123,12 +127,12 @@ def test_a_machine_without_ip_and_git_gets_to_the_build(start, free_ports):
 
 
 def test_the_store_can_be_changed_after_a_failed_build(start, free_ports):
-    start("--docker", *words(free_ports), info=machine())
+    start("--docker", "--store", "cockroach", *words(free_ports), info=machine())
     assert "reached docker build" in start("--docker", "--store", "patroni", info=machine(memory=3.8 * GIB))
 
 
 def test_a_system_that_has_run_is_only_warned_of_little_memory(start, tmp_path, free_ports):
-    start("--docker", *words(free_ports), info=machine())
+    start("--docker", "--store", "cockroach", *words(free_ports), info=machine())
     (tmp_path / "data/config").mkdir()
     text = start("--docker", info=machine(memory=3.8 * GIB))
     assert "warning: Docker has 3.8 GiB" in text and "reached docker build" in text, text
@@ -146,7 +150,7 @@ def test_the_advice_after_a_failed_pull_gets_further(start, tmp_path, free_ports
         options = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, "text": True, "timeout": 60}
         return subprocess.run(line, shell=True, cwd=ROOT, env=environment, check=False, **options).stdout
 
-    text = type_in(f"./start.sh --docker --data {tmp_path}/data")
+    text = type_in(f"./start.sh --docker --store cockroach --data {tmp_path}/data")
     assert "cannot be pulled" in text, text
     assert "reached docker build" in type_in(text.splitlines()[-1])
     chosen = Deployment.load(tmp_path / ("data-patroni" if has_worked else "data")).choices

@@ -29,7 +29,7 @@ def test_the_conditions(
 
 
 def test_the_console_has_an_operator(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    deployment = Deployment(tmp_path, Choices(net="10.0.0"))
+    deployment = Deployment(tmp_path, Choices(net="10.0.0", store="cockroach"))
     render.render(deployment)
     welcome(deployment)
     password = tmp_path / "secrets/cockroach-operator"
@@ -38,14 +38,14 @@ def test_the_console_has_an_operator(tmp_path: Path, capsys: pytest.CaptureFixtu
     assert f"""USER "operator" WITH PASSWORD '{password.read_text()}'""" in roles
 
 
-def test_a_plain_start_says_it_before_the_build(tmp_path: Path) -> None:
+def test_the_start_says_it_before_the_build(tmp_path: Path) -> None:
     """The output is a pipe, and the first command that fetches or builds an image ends the start at once."""
     script = """
 import os, sys
 import containers.__main__ as main
 main.compose.engine, main.check_ports = lambda: (8, 64 << 30), lambda *_: None
 main.get_images = main.build_store_image = lambda *_: os._exit(9)
-main.main(["start", "--data", sys.argv[1]])"""
+main.main(["start", "--store", "cockroach", "--data", sys.argv[1]])"""
     (tmp_path / "docker").symlink_to("/bin/true")
     command = [sys.executable, "-Bc", script, tmp_path / "data"]
     variables = {"PYTHONPATH": str(ROOT / "scripts"), "PATH": str(tmp_path)}
