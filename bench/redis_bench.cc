@@ -35,6 +35,7 @@ struct Settings {
 
 struct Run {
   Cache& cache;
+  CacheGeneration generation;
   const Settings& settings;
   std::vector<Key> keys;
   MonotonicTime end;
@@ -46,16 +47,22 @@ struct Run {
     Record record;
     record.value = {std::string(settings.value_bytes, 'v'), "text/plain", ValueForm::text};
     record.version = Version::make(Tick(next_tick++), OpId(1));
-    return {keys[i], std::move(record), CacheWrite::Mode::put};
+    return {keys[i], std::move(record)};
   }
 };
 
 Task<void> fill_all(Run& run) {
-  for (std::size_t begin = 0; begin < run.keys.size(); begin += 512) {
-    std::vector<CacheWrite> writes;
-    for (std::size_t i = begin; i < std::min(begin + 512, run.keys.size()); ++i) writes.push_back(run.put_of(i));
-    const auto written = co_await run.cache.write(writes, Deadline::none());
-    if (!written) give_up(written.error().message);
+  const Deadline deadline = Deadline::after(MonotonicClock::now(), std::chrono::seconds(10));
+  while ((run.generation.layout = run.cache.layout()) == 0) {
+    if (deadline.expired(MonotonicClock::now())) give_up(run.cache.health().detail);
+    co_await sleep_until(MonotonicClock::now() + std::chrono::milliseconds(10));
+  }
+  for (std::size_t i = 0; i < run.keys.size(); ++i) {
+    const auto missed = co_await run.cache.get(run.generation, run.keys[i], OnMiss::take_token, Deadline::none());
+    if (!missed || !missed->token) give_up(missed ? "no fill token" : missed.error().message);
+    const CacheWrite put = run.put_of(i);
+    const auto filled = co_await run.cache.fill(run.generation, put.key, put.record, *missed->token, Deadline::none());
+    if (!filled) give_up(filled.error().message);
   }
 }
 
@@ -63,11 +70,11 @@ Task<void> call_until_end(Run& run, bool get) {
   for (MonotonicTime begin = MonotonicClock::now(); begin < run.end;) {
     const std::size_t i = run.random() % run.keys.size();
     if (get) {
-      const auto found = co_await run.cache.get(run.keys[i], Deadline::none());
+      const auto found = co_await run.cache.get(run.generation, run.keys[i], OnMiss::take_token, Deadline::none());
       if (!found || !found->record) give_up(found ? "a miss" : found.error().message);
     } else {
       const std::vector<CacheWrite> writes = {run.put_of(i)};
-      const auto written = co_await run.cache.write(writes, Deadline::none());
+      const auto written = co_await run.cache.write(run.generation, writes, Deadline::none());
       if (!written) give_up(written.error().message);
     }
     const MonotonicTime now = MonotonicClock::now();
@@ -110,7 +117,7 @@ int measure(const Settings& settings) {
   auto cache = make_redis_cache(std::move(*options), loops, time);
   if (!cache) give_up(cache.error().message);
 
-  Run run{**cache, settings, {}, {}, Tick::from_ms(time.wall_ms()).bits(), std::mt19937_64(1), {}};
+  Run run{**cache, {.number = time.wall_ms()}, settings, {}, {}, Tick::from_ms(time.wall_ms()).bits(), std::mt19937_64(1), {}};
   for (std::size_t i = 0; i < settings.keys; ++i) run.keys.push_back(Key::parse("key-" + std::to_string(i)).value());
   io::run_to_end(loops[0], fill_all(run));
   const std::clock_t cpu_begin = std::clock();

@@ -301,16 +301,16 @@ groups:
   - name: armazem-cache
     rules:
       - alert: ArmazemCacheAway
-        expr: sum by (instance) (armazem_redis_breakers_open) > 0
+        expr: sum by (instance) (armazem_cache_off) > 0
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "Redis nodes fail for {{ $labels.instance }}; it reads from the store instead"
+          summary: "The cache is off for {{ $labels.instance }}; it reads from the store instead"
           runbook_url: docs/reference/operations.md#armazemcacheaway
       - alert: ArmazemCacheWriteFailures
         expr: sum(rate(armazem_cache_write_failures_total[5m])) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: Cache entries cannot be replaced; cached reads may be outdated for up to --cache-ttl
+          summary: Writes keep failing to update the cache, and wait each time until it is turned off
           runbook_url: docs/reference/operations.md#armazemcachewritefailures

@@ -63,8 +63,7 @@ def parse(arguments):
     start.add_argument("--data", **data)
     start.add_argument("--port", type=base, metavar="N", help=f"port of NGINX (default {DEFAULT_NGINX})")
     start.add_argument("--redis-port", type=or_none(base), metavar="N",
-                       help="also speak the Redis protocol, on this port; 'none' (the default) turns it off again.\n"
-                            "Job queues need 'redis-proxy-hand-over = true' in the file of --config")
+                       help="also speak the Redis protocol, on this port; 'none' (the default) turns it off again")
     start.add_argument("--port-base", type=base, metavar="N",
                        help=f"all other ports are this and up to 999 more (default {DEFAULT_BASE})")
     start.add_argument("--apis", type=count, metavar="N", help="API processes (default: one per two cores, at most 3)")

@@ -1,4 +1,5 @@
 """Armazém's own processes: the API replicas, the workers, and `armazem migrate`, which creates tables and queues."""
+import contextlib
 import http.client
 import json
 import os
@@ -97,17 +98,26 @@ class Process(Component):
     def command(self):
         return [binary(), self.verb, "--config", str(self.home / "armazem.toml")]
 
-    def problem(self):
-        connection = http.client.HTTPConnection(LOOPBACK, self.port, timeout=5)
-        try:
-            connection.request("GET", "/health/ready")
+    def _get(self, target):
+        """Returns the status and the text of the answer."""
+        with contextlib.closing(http.client.HTTPConnection(LOOPBACK, self.port, timeout=5)) as connection:
+            connection.request("GET", target)
             response = connection.getresponse()
-            text = response.read(2000).decode("utf-8", "replace").strip()
-            return None if response.status == 200 else f"/health/ready: {response.status} {text}"
+            return response.status, response.read().decode("utf-8", "replace").strip()
+
+    def problem(self):
+        try:
+            status, text = self._get("/health/ready")
         except (OSError, http.client.HTTPException) as error:
             return f"port {self.port}: {error}"
-        finally:
-            connection.close()
+        return None if status == 200 else f"/health/ready: {status} {text[:2000]}"
+
+    def note(self):
+        with contextlib.suppress(OSError, http.client.HTTPException, ValueError):
+            checks = json.loads(self._get("/health/ready?verbose")[1]).get("checks", [])
+            if any(check["name"] == "cache" and check["status"] != "ok" for check in checks):
+                return "ok, but the cache is off"
+        return "ok"
 
 
 class ArmazemTier(Tier):

@@ -103,7 +103,7 @@ class Cluster:
         """These are for the status. Those of the archive keep no node from being restarted."""
         choices = self.settings.choices
         of_archive = archive_state.risks(self.healthy_nodes(is_healthy), choices.values)
-        return self.risks(is_healthy) + of_archive + redundancy.of_redis_port(choices.redis_port, choices.values)
+        return self.risks(is_healthy) + of_archive
 
     def risks(self, is_healthy=lambda name: True):
         """Returns why the loss of one more node may not be survived."""
@@ -250,6 +250,8 @@ class Cluster:
                     haproxy.reload()
                 self._restart_processes(notify, say)
                 haproxy.end_predecessors()
+                # The cache begins anew, so that no entry of the previous program is trusted.
+                self._run_migrate(notify)
             except ComponentFailed as error:
                 raise StartFailed([error]) from error
             # They come last, because the new APIs may cope better with a failover.

@@ -129,11 +129,7 @@ class Front:
 
     def haproxy_values(self, pem: Path | str) -> dict[str, str]:
         """For redis-protocol.cfg.in."""
-        hands_over = "redis-proxy-hand-over" in self.values
         return {
-            "DELIVERY_TIMEOUT": " tcp-ut 30s" * hands_over,
-            "KEEPALIVE_IDLE": "15s" if hands_over else "60s",
-            "KEEPALIVE_INTERVAL": "5s" if hands_over else "10s",
             "TLS": f" ssl crt {pem} ssl-min-ver TLSv1.2 ciphers {CIPHERS}" * self.tls,
             "PER_ADDRESS": str(self.connections_per_address(REDIS_CONNECTIONS_PER_ADDRESS)),
         }

@@ -41,8 +41,6 @@ OF_APIS = (
     "memory-budget",
     *"watch-heartbeat connections-per-address store-confirm-reads page-size".split(),
     "redis-pop-at-most-once",
-    "redis-outage-as-restart",
-    "redis-proxy-hand-over",
     "length-metrics",
     PASSWORD_FILE,
 )
@@ -71,8 +69,6 @@ FLAGS = (
     "without-keys",
     "redis-allow-flush",
     "redis-pop-at-most-once",
-    "redis-outage-as-restart",
-    "redis-proxy-hand-over",
 )
 OPTIONS = ("listen", "keys", PASSWORD_FILE, "without-keys", "tls-certificate", "tls-key", "value-max", *archive.NAMES)
 

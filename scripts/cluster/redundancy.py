@@ -104,13 +104,6 @@ def of_configuration(
     return [Risk("degraded", subject, cause, remedy)] if differences else []
 
 
-def of_redis_port(port: int, values: Mapping[str, str]) -> list[Risk]:
-    cause = "a blocking pop, as of Sidekiq or Celery, loses the job that it sends to a worker whose machine is gone"
-    remedy = "Set redis-proxy-hand-over = true (docs/cluster/applications.md#the-redis-port)"
-    is_exposed = bool(port) and "redis-proxy-hand-over" not in values
-    return [Risk("note", "Redis port", cause, remedy, is_by_design=True)] * is_exposed
-
-
 def is_failure(risks: Sequence[Risk]) -> bool:
     return not all(risk.is_by_design for risk in risks)
 

@@ -67,7 +67,6 @@ def print_status(deployment: Deployment) -> int:
     health = {name: not problem for name, problem in problems.items()}
     nodes = {name: node for name, node in backup.nodes_of(deployment).items() if health.get(name)}
     of_configuration = outdated.risks(deployment, containers)
-    of_configuration += redundancy.of_redis_port(deployment.choices.redis_port, deployment.choices.values)
 
     def risks() -> list[redundancy.Risk]:
         of_archive = archive_state.risks(nodes, deployment.choices.values)

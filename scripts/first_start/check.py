@@ -187,7 +187,7 @@ class Check:
             raise answer.unexpected("the value that the Redis port wrote")
 
     def command(self, *words: str) -> object:
-        """Repeats only what had no effect: TRYAGAIN, or a connection that failed before the command was sent."""
+        """Repeats only what had no effect: TRYAGAIN, LOADING, or a connection that failed before the command."""
         access = self.access
         user = "default" if access.api_key else None
         while True:
@@ -200,7 +200,7 @@ class Check:
                     sent = True
                     return connection.call(*words)
             except resp.Refused as error:
-                if not str(error).startswith("TRYAGAIN") or not self.pause():
+                if not str(error).startswith(("TRYAGAIN", "LOADING")) or not self.pause():
                     raise CheckFailed(f"port {self.redis_port} answered {error}", "api") from None
             except OSError as error:
                 if sent or not self.pause():

@@ -4,7 +4,7 @@ armazem_layer(app
           environment.cc housekeeping.cc node.cc program.cc settings.cc clock_check.cc ticker.cc tiers.cc worker_node.cc
           allocator.cc cgroup_limits.cc
           failover_checks.cc length_metrics.cc machine_sizes.cc redundancy.cc redundancy_watch.cc
-          open_ports.cc redis_server.cc redis_server_settings.cc settings_groups.cc settings_rules.cc
+          open_ports.cc redis_server.cc redis_server_settings.cc settings_groups.cc settings_rules.cc shared_cache.cc
   USES armazem_http armazem_resp armazem_worker armazem_cli armazem_rocksdb armazem_memory armazem_archive
        armazem_bucket armazem_drop_in armazem_io
   PRIVATE_USES Boost::json)

@@ -20,6 +20,7 @@
 #include "app/redis_server.h"
 #include "app/redis_server_settings.h"
 #include "app/redundancy_watch.h"
+#include "app/shared_cache.h"
 #include "app/ticker.h"
 #include "app/tiers.h"
 #include "async/scope.h"
@@ -101,18 +102,22 @@ struct ServerNode {
   const HostNames hosts{settings.hosts};
   Access access{keys, settings.access, runtime.time, password};
   RandomOpIds ops = {};
-  Applier applier{*tiers.store, tiers.cache.get(), runtime.time};
+  const SharedCache cache{settings, tiers, runtime};
+  Applier applier{*tiers.store, cache.get(), runtime.time};
   GroupCommit group_commit{applier, *tiers.write_executor, runtime.time, settings.group_commit};
   const std::unique_ptr<Enqueuer> enqueuer =  // nullptr: no queue
       tiers.publisher ? std::make_unique<Enqueuer>(*tiers.publisher, runtime.loops[0], runtime.time, settings.enqueuer)
                       : nullptr;
-  Reader reader{*tiers.store, tiers.cache.get(), runtime.time, settings.reader};
-  Lister lister{*tiers.store, runtime.time};
-  Writer writer{group_commit, enqueuer.get(), runtime.clock, ops, runtime.time, settings.writer};
+  Reader reader{*tiers.store, cache.get(), runtime.time, settings.reader};
+  Lister lister{*tiers.store, runtime.time, cache.get()};
+  Writer writer{group_commit, enqueuer.get(), runtime.clock, ops, runtime.time, settings.writer, cache.generations()};
   Transactor transactor{*tiers.store, group_commit, runtime.clock, runtime.time};
+  // HTTP's requests wait through a failover. The Redis port has its own rule for that (resp/session/store_wait.h).
+  Lister http_lister{*tiers.store, runtime.time, cache.get(), {.failover_wait = settings.writer.failover_wait}};
+  Transactor http_transactor{*tiers.store, group_commit, runtime.clock, runtime.time, settings.writer.failover_wait};
   const std::unique_ptr<QueueBarrier> barrier =
       enqueuer ? std::make_unique<QueueBarrier>(*enqueuer, runtime.clock, ops) : nullptr;
-  Operations operations{*tiers.store, runtime.time, settings.operations};
+  Operations operations{*tiers.store, runtime.time, settings.operations, cache.get()};
   Housekeeping housekeeping{*tiers.store, runtime.time, settings};
   ClockCheck clock_check{*tiers.store, runtime.time, runtime.bounds};
   ChangeHub changes{*tiers.changes, runtime.loops[0], runtime.time, http::change_event, settings.changes};
@@ -140,7 +145,7 @@ struct ServerNode {
     redundancy.report(to);
     length_metrics.report(to);
   }}};
-  Health health{health_checks(tiers)};
+  Health health{health_checks(tiers, cache.generations())};
   Overview overview{overview_options(), command_kinds(),  health,      exposition,
                     slow_requests,      runtime.loops[0], runtime.time};
   http::AdminHandlers admin_handlers{health, exposition, &overview};
@@ -154,10 +159,10 @@ struct ServerNode {
                              {.metrics = !separate_admin, .other_port = separate_admin ? &admin_port : nullptr}),
                 {.reader = &reader,
                  .writer = &writer,
-                 .transactor = &transactor,
+                 .transactor = &http_transactor,
                  .ops = &ops,
                  .barrier = barrier.get(),
-                 .lister = &lister,
+                 .lister = &http_lister,
                  .operations = &operations,
                  .changes = &changes,
                  .waiters = &waiter_counts,
@@ -258,7 +263,6 @@ struct ServerNode {
         transactor, *tiers.feed, lister, scripts, access, clients, memory, runtime.time, settings.value_bytes_max};
     services.is_alone = settings.store != StoreKind::sql;
     services.store_timeout = settings.redis_store_timeout;
-    services.shows_outage_as_restart = settings.redis_outage_as_restart;
     services.flush_relay = services.is_alone ? nullptr : &flush_relay;
     services.broker = broker.get();
     services.introspection = &introspection;
@@ -283,8 +287,7 @@ struct ServerNode {
             same.body_timeout,
             same.idle_timeout,
             same.write_timeout,
-            connections.places.client_max(),
-            settings.redis_proxy_hand_over};
+            connections.places.client_max()};
   }
 
   Result<void> listen_for_redis() {

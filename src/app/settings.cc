@@ -244,12 +244,6 @@ constexpr Setting table[] = {
     {"redis-pop-at-most-once", "false", "flag", for_serve, PUT { return put_flag(s.redis_pop_at_most_once, v); },
      "Do not keep the element of a blocking pop until its client has it. As in Redis, a crash can then lose a job, but "
      "never delivers one twice."},
-    {"redis-proxy-hand-over", "false", "flag", for_serve, PUT { return put_flag(s.redis_proxy_hand_over, v); },
-     "Return the element of a blocking pop that a trusted proxy cannot pass on. The cluster's HAProxy then ends every "
-     "connection whose client does not accept an answer for 30s. Your own needs 'tcp-ut 30s'."},
-    {"redis-outage-as-restart", "false", "flag", for_serve, PUT { return put_flag(s.redis_outage_as_restart, v); },
-     "When the store stays down beyond --store-timeout, act like a Redis that restarts: answer LOADING instead of "
-     "TRYAGAIN, and close the connection if an outcome is unknown. Celery's workers then outlive an outage of any length."},
     {"script-time", "60s", "duration", for_serve, PUT { return put_script_time(s.script_time.total, v); },
      "Processor time for one Lua script, or for all scripts of one EXEC; from 10ms to 1h. Other writes wait while a "
      "script runs."},
@@ -330,16 +324,15 @@ constexpr Setting table[] = {
      PUT { return put_choice(s.writer.queue_when_slow, v, {{"always", false}, {"slow", true}}); },
      "`always`: writes go through the queue. `slow`: only while the store is slow or unavailable; saves CPU time."},
     {"queue-wait", "5s", "duration", for_serve, PUT { return put_duration(s.writer.queue_wait, v); },
-     "How long a queued write waits for a worker before the client gets 202. `Prefer: wait=N` overrides it."},
+     "How long a write waits for workers that are busy. After that the API process applies it itself."},
     {"failover-wait", "9s", "duration", for_serve, PUT { return put_duration(s.writer.failover_wait, v); },
-     "While queue and store are both unavailable, an HTTP write waits for the longer of this and --queue-wait, or for "
-     "its `Prefer: wait`. Keep it below your clients' timeout, which is 10s in our libraries."},
+     "How long an HTTP request waits for a SQL store that is unavailable. After that the client gets 503 or 504."},
     {"confirm-timeout", "2s", "duration", for_serve, PUT { return put_timeout(s.enqueuer.confirm_timeout, v); },
      "How long to wait until the queue confirms a write. After that the write goes directly to the store."},
     {"session-wait", "2s", "duration", for_serve, PUT { return put_duration(s.reader.session_wait, v); },
      "How long a read with Armazem-Min-Version waits for a write in the queue. After that the client gets 503."},
     {"cache-ttl", "60s", "duration", for_both, PUT { return put_duration(s.cache_ttl, v, Milliseconds(1000)); },
-     "Lifetime of cache entries, and so the greatest age of a value from the cache."},
+     "Lifetime of cache entries, and so the greatest age of an answer to `Cache-Control: max-stale`."},
     {"cache-timeout", "100ms", "duration", for_both, PUT { return put_timeout(s.reader.cache_timeout, v); },
      "How long to wait for the cache before reading from the store."},
     {"store-connections", "4", "number", for_both, PUT { return put_number(s.postgres.write_connections, v, 1, 256); },

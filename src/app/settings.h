@@ -63,8 +63,6 @@ struct Settings {
   bool leaves_core_to_local_clients = false;  // See ListenerOptions.
   bool redis_allow_flush = false;
   bool redis_pop_at_most_once = false;
-  bool redis_outage_as_restart = false;
-  bool redis_proxy_hand_over = false;
   resp::TimeLimits script_time;
   MemoryOptions memory;
   bool is_reserve_given = false;

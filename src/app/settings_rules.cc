@@ -89,6 +89,8 @@ void complete_settings(Settings& settings) {
   settings.group_commit.store_timeout = settings.store_timeout;
   settings.worker.store_timeout = settings.store_timeout;
   settings.postgres.settle_time = settings.redis_store_timeout;
+  if (settings.store != StoreKind::sql) settings.writer.failover_wait = {};
+  settings.reader.failover_wait = settings.writer.failover_wait;
   settings.reader.retention = settings.purger.retention;
   settings.operations.retention = settings.purger.retention;
   settings.worker.retention = settings.purger.retention;

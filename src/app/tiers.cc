@@ -91,6 +91,12 @@ Task<void> ask_for_refusal(Store& store, Deadline deadline, Result<void>& refusa
   if (!read && read.error().code == ErrorCode::precondition) refusal = fail(read.error());
 }
 
+// The cache may hold values that the store has lost in a restore, or that a crashed process has replaced.
+Task<void> renew_cache(Store& store, const TimeSource& time, Deadline deadline, Result<void>& renewed) {
+  const Version stamp = Version::make(Tick::from_ms(time.wall_ms()), RandomOpIds().next());
+  renewed = co_await renew_generation(store, stamp, deadline);
+}
+
 // The first connection creates or upgrades the tables. Waits for that, unless waiting cannot help.
 Result<void> migrate_sql(const Settings& settings) {
   constexpr std::chrono::seconds migration_max{60};
@@ -103,7 +109,12 @@ Result<void> migrate_sql(const Settings& settings) {
   TierHealth health;
   while (true) {
     io::run_to_end(loops[0], ask_health(*tiers->store, deadline, health));
-    if (health.ok) return {};
+    if (health.ok) {
+      Result<void> renewed;
+      io::run_to_end(loops[0], renew_cache(*tiers->store, time, deadline, renewed));
+      if (renewed) return {};
+      health.detail = renewed.error().message;
+    }
     Result<void> refusal;
     io::run_to_end(loops[0], ask_for_refusal(*tiers->store, deadline, refusal));
     if (!refusal) return refusal;
@@ -132,8 +143,8 @@ Result<void> check_shared_store(const Settings& settings) {
 
 }  // namespace
 
-// A server accepts writes while the store or the queue is available; a worker needs both.
-std::vector<HealthCheck> health_checks(const Tiers& tiers) {
+// A server accepts some writes while the store or the queue is available; a worker needs both.
+std::vector<HealthCheck> health_checks(const Tiers& tiers, const CacheGenerations* generations) {
   using Need = HealthCheck::Need;
   std::vector<HealthCheck> checks;
   checks.push_back({"store", tiers.publisher ? Need::alternative : Need::required,
@@ -144,7 +155,7 @@ std::vector<HealthCheck> health_checks(const Tiers& tiers) {
   };
   if (tiers.publisher) add("queue", *tiers.publisher, Need::alternative);
   if (tiers.consumer) add("queue", *tiers.consumer, Need::required);
-  if (tiers.cache) add("cache", *tiers.cache, Need::wanted);
+  if (tiers.cache) add("cache", *generations, Need::wanted);
   return checks;
 }
 

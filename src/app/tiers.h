@@ -23,6 +23,7 @@
 #include "ports/queue.h"
 #include "ports/store.h"
 #include "ports/store_maker.h"
+#include "service/cache_generations.h"
 
 namespace armazem {
 
@@ -80,8 +81,8 @@ struct Tiers {
 [[nodiscard]] Result<Tiers> open_for_server(const Settings& settings, Runtime& runtime);
 // For `armazem worker`: needs a shared store and a queue.
 [[nodiscard]] Result<Tiers> open_for_worker(const Settings& settings, Runtime& runtime);
-// The checks behind /health/ready.
-[[nodiscard]] std::vector<HealthCheck> health_checks(const Tiers& tiers);
+// The checks behind /health/ready. Tiers with a cache need its `generations`.
+[[nodiscard]] std::vector<HealthCheck> health_checks(const Tiers& tiers, const CacheGenerations* generations);
 
 // For `armazem redis-server`, before it serves. `settings` must outlive the result.
 [[nodiscard]] StoreMaker embedded_store_maker(const Settings& settings);

@@ -8,6 +8,7 @@
 #include "app/credentials.h"
 #include "app/housekeeping.h"
 #include "app/node.h"
+#include "app/shared_cache.h"
 #include "app/ticker.h"
 #include "app/tiers.h"
 #include "async/scope.h"
@@ -26,7 +27,8 @@ Result<void> work(const Settings& settings, const WaitForEnd& wait_for_end) {
   Runtime runtime(settings, "worker");
   const Result<Tiers> tiers = open_for_worker(settings, runtime);
   if (!tiers) return fail(tiers.error());
-  Applier applier(*tiers->store, tiers->cache.get(), runtime.time);
+  const SharedCache cache(settings, *tiers, runtime);
+  Applier applier(*tiers->store, cache.get(), runtime.time);
   Worker worker(*tiers->consumer, applier, *tiers->store, runtime.time, settings.worker);
   Housekeeping housekeeping(*tiers->store, runtime.time, settings);
 
@@ -36,7 +38,7 @@ Result<void> work(const Settings& settings, const WaitForEnd& wait_for_end) {
   ConnectionBudget connections = connection_budget(settings, clients, memory);
   http::ServerMetrics metrics(settings.server.threads);
   const Exposition exposition({[&metrics](std::vector<LabelledMetric>& to) { http::report_requests(metrics, to); }});
-  Health health(health_checks(*tiers));
+  Health health(health_checks(*tiers, cache.generations()));
   http::AdminHandlers admin(health, exposition);
   // Without keys: its port is for the monitoring alone.
   http::Api api{

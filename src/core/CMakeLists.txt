@@ -1,7 +1,7 @@
 armazem_layer(core
   SOURCES agreed_time.cc apply.cc clock_guard.cc collection.cc head.cc hybrid_clock.cc key.cc list_cursor.cc metrics.cc
           page.cc record.cc redis_names.cc result.cc stream_members.cc sweep.cc text.cc time_bounds.cc transaction.cc units.cc version.cc
-          running_flushes.cc workspace.cc write_step.cc
+          mutation_receipt.cc running_flushes.cc workspace.cc write_step.cc
   USES Boost::container)
 
 armazem_test(core_test

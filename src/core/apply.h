@@ -2,7 +2,7 @@
 //
 // Redelivery, reordering and duplicates are harmless because of the order of its checks. The simulation behind
 // docs/adr/0002 shows that each simpler order loses acknowledged writes. Its specification as tests:
-// tests/contract/store_contract_apply.cc.
+// tests/store/contract/store_contract_apply.cc.
 #pragma once
 
 #include <cstddef>

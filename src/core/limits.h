@@ -42,7 +42,7 @@ inline constexpr std::size_t large_transaction_bytes_max = std::size_t{256} << 2
 inline constexpr std::size_t declared_key_bytes = 512;
 // What a published message counts against the bytes of its transaction, besides channel and payload: its row on SQL.
 inline constexpr std::size_t published_message_bytes = 128;
-// A transaction with an Idempotency-Key leaves its answer in the store for this time. Clients give up much earlier.
+// A write with an Idempotency-Key leaves its answer in the store for this time. Clients give up much earlier.
 inline constexpr std::chrono::minutes receipt_life{10};
 // The values of its reads are part of that answer up to this size.
 inline constexpr std::size_t receipt_value_bytes_max = std::size_t{64} << 10;

@@ -60,6 +60,7 @@ struct Mutation {
   std::shared_ptr<const std::atomic<bool>> abandoned = {};
   // It brings a record back under its old version. So it yields to every newer version, also to that of an edit.
   bool restores = false;
+  bool keeps_receipt = false;  // Its client may repeat the request (core/mutation_receipt.h).
   ClientTag client = ClientTag::none;  // It is charged with the store's time.
 
   // Bytes that count against batch and queue limits.

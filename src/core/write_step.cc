@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "core/assert.h"
+#include "core/mutation_receipt.h"
 #include "core/page.h"
 #include "core/stamps.h"
 
@@ -67,7 +68,9 @@ WriteStep::WriteStep(const Batch& batch, std::span<const std::uint32_t> items, c
   keys.reserve(items.size());
   for (const std::uint32_t item : items) {
     if (item < batch.mutations.size()) {
-      keys.push_back(&batch.mutations[item].key);
+      const Mutation& mutation = batch.mutations[item];
+      keys.push_back(&mutation.key);
+      if (mutation.keeps_receipt) receipt_keys_.push_back(receipt_key_of(mutation.key, mutation.version.op()));
       ++mutations_;
       continue;
     }
@@ -78,10 +81,12 @@ WriteStep::WriteStep(const Batch& batch, std::span<const std::uint32_t> items, c
     }
   }
   for (const Key& key : expected) keys.push_back(&key);
+  for (const Key& key : receipt_keys_) keys.push_back(&key);
   slots_.reserve(keys.size() > uncounted_keys_max ? count_different(keys) : keys.size());  // Pointers must stay valid.
   uses_.resize(keys.size());
   hash != nullptr&& has_transactions() ? make_hashed_slots(keys, *hash) : make_sorted_slots(keys);
   for (Slot* const slot : std::span(uses_).first(mutations_)) slot->of_mutation = slot->wants_record = true;
+  for (Slot* const slot : std::span(uses_).last(receipt_keys_.size())) slot->of_mutation = slot->wants_record = true;
   for (std::size_t i = 0; i < slots_.size(); ++i) slots_[i].index = static_cast<std::uint32_t>(i);
   plan_loads(expected.size());
 }
@@ -91,7 +96,9 @@ void WriteStep::make_sorted_slots(std::span<const Key* const> keys) {
   by_key.reserve(keys.size());
   for (const Key* const key : keys) by_key.push_back({key, by_key.size()});
   // Mutations alone are in key order already.
-  if (has_transactions()) std::ranges::sort(by_key, [](const KeyUse& a, const KeyUse& b) { return *a.key < *b.key; });
+  if (has_transactions() || !receipt_keys_.empty()) {
+    std::ranges::sort(by_key, [](const KeyUse& a, const KeyUse& b) { return *a.key < *b.key; });
+  }
   for (const KeyUse& use : by_key) {
     if (slots_.empty() || *slots_.back().key != *use.key) slots_.emplace_back().key = use.key;
     uses_[use.index] = &slots_.back();
@@ -124,7 +131,7 @@ void WriteStep::plan_loads(std::size_t expected) {
       if (first_use || first_want) loads_.push_back({slot, first_want});
     }
   }
-  for (Slot* const slot : std::span(uses_).last(expected)) {
+  for (Slot* const slot : std::span(uses_).subspan(use, expected)) {
     slot->wants_record = true;
     if (!std::exchange(slot->wants_value, true)) loads_.push_back({slot, true});
   }
@@ -139,28 +146,44 @@ bool WriteStep::decide(ApplyGuard guard, RecordSource& source, ChangeSink& chang
 }
 
 void WriteStep::decide_mutations(ApplyGuard guard, ChangeSink& changes, BatchResult& result) {
+  std::size_t next_receipt = uses_.size() - receipt_keys_.size();
   for (std::size_t i = 0; i < mutations_; ++i) {
     const Mutation& mutation = batch_.mutations[items_[i]];
-    Outcome& outcome = result.outcomes[items_[i]];
-    Slot& slot = *uses_[i];
-    ARMAZEM_ASSERT(slot.state != Slot::State::not_loaded);
-    if (slot.state != Slot::State::loaded) {
-      outcome = {slot.state == Slot::State::damaged ? Verdict::damaged : Verdict::locked, {}, {}, {}, false};
-      continue;
-    }
-    const std::optional<Expiry> before = unannounced_expiry_of(slot);
-    const bool is_head = slot.record && slot.record->value.form == ValueForm::paged;
-    const std::string head = is_head ? slot.record->value.bytes : std::string();
-    ARMAZEM_ASSERT(mutation.value.form != ValueForm::paged);
-    const Applied applied = apply_without_bytes(slot.record, mutation, guard);
-    outcome = applied.outcome;
-    if (!applied.changed) continue;
-    if (is_head) workspace().drop_collection(head);
-    slot.changed = slot.has_value = true;
-    slot.borrowed = slot.record->tombstone ? nullptr : &mutation.value.bytes;
-    log_expiry(changes, slot, outcome.effect, before);
-    log_write(changes, slot, outcome.effect);
+    Slot* const receipt = mutation.keeps_receipt ? uses_[next_receipt++] : nullptr;
+    result.outcomes[items_[i]] = decide_mutation(mutation, *uses_[i], receipt, guard, changes);
   }
+}
+
+// `receipt` is null if the mutation keeps none.
+Outcome WriteStep::decide_mutation(const Mutation& mutation, Slot& slot, Slot* receipt, ApplyGuard guard,
+                                   ChangeSink& changes) {
+  for (const Slot* const needed : {&slot, receipt}) {
+    if (needed == nullptr || needed->state == Slot::State::loaded) continue;
+    ARMAZEM_ASSERT(needed->state != Slot::State::not_loaded);
+    return {needed->state == Slot::State::damaged ? Verdict::damaged : Verdict::locked, {}, {}, {}, false};
+  }
+  const std::uint64_t now_ms = guard.now_ms != 0 ? guard.now_ms : mutation.version.ms();
+  if (receipt != nullptr) {
+    const Version current = slot.record ? slot.record->version : Version();
+    if (const std::optional<Outcome> first = outcome_in(receipt->record, current, now_ms)) return *first;
+  }
+  const std::optional<Expiry> before = unannounced_expiry_of(slot);
+  const bool is_head = slot.record && slot.record->value.form == ValueForm::paged;
+  const std::string head = is_head ? slot.record->value.bytes : std::string();
+  ARMAZEM_ASSERT(mutation.value.form != ValueForm::paged);
+  const Applied applied = apply_without_bytes(slot.record, mutation, guard);
+  if (!applied.changed) return applied.outcome;
+  if (is_head) workspace().drop_collection(head);
+  slot.changed = slot.has_value = true;
+  slot.borrowed = slot.record->tombstone ? nullptr : &mutation.value.bytes;
+  log_expiry(changes, slot, applied.outcome.effect, before);
+  log_write(changes, slot, applied.outcome.effect);
+  if (receipt != nullptr) {
+    receipt->record = receipt_of(applied.outcome, now_ms);
+    receipt->changed = receipt->has_value = true;
+    receipt->is_expiry_announced = false;
+  }
+  return applied.outcome;
 }
 
 // The first transaction has all the memory of the batch, so every batch decides at least one.
@@ -196,12 +219,11 @@ void WriteStep::decide_transactions(ApplyGuard guard, ChangeSink& changes, Batch
   view.log_collections();
 }
 
-void WriteStep::return_records(BatchResult& result) {
-  if (!batch_.returns_records) return;
-  workspace().for_each_slot([&result](Slot& slot) {
-    if (!slot.changed_by_transaction || Key::is_internal(slot.key->text())) return;
-    if (slot.borrowed != nullptr) slot.record->value.bytes = *slot.borrowed;
-    result.changed.emplace_back(*slot.key, std::move(*slot.record));
+void WriteStep::name_used_keys(BatchResult& result) {
+  if (!batch_.names_used_keys) return;
+  workspace().for_each_slot([&result](const Slot& slot) {
+    const bool is_only_of_mutations = slot.of_mutation && !slot.of_transaction && !slot.changed_by_transaction;
+    if (!is_only_of_mutations && !Key::is_internal(slot.key->text())) result.used_keys.push_back(*slot.key);
   });
 }
 

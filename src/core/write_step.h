@@ -31,7 +31,7 @@ struct Batch {
   // Shared, because a caller may give up while the store still has its transaction.
   std::vector<std::shared_ptr<Transaction>> transactions = {};
   std::size_t bytes_max = limits::transaction_bytes_max;  // of the values that they read, and of those that they write
-  bool returns_records = false;  // see BatchResult::changed
+  bool names_used_keys = false;  // see BatchResult::used_keys
   // With a clock, transactions are timed. When they have used `time_max` together, the remaining ones are postponed.
   const TimeSource* time = nullptr;
   std::chrono::nanoseconds time_max{0};
@@ -46,7 +46,7 @@ struct BatchResult {
 
   std::vector<Outcome> outcomes;  // of the mutations
   std::vector<Ending> endings;  // of the transactions
-  std::vector<std::pair<Key, Record>> changed;  // by transactions, as the batch left them; only if it asks for them
+  std::vector<Key> used_keys;  // Transactions have read or written these keys of clients. The batch must ask for them.
   std::vector<std::chrono::nanoseconds> run_times;  // Each transaction has run for this long.
   std::chrono::nanoseconds load_time{0};  // A store that reads on the caller's thread has read for this long.
   std::optional<Error> refusal;  // If it is set, the items that are `refused` have met this error, and may pass later.
@@ -77,7 +77,7 @@ class WriteStep {
   WriteStep(const Batch& batch, std::span<const std::uint32_t> items, const SeededHash* hash = nullptr,
             std::span<const Key> expected = {});
 
-  // One for each declared key, in key order. With a `hash`, which is faster, only those of mutations are in that order.
+  // One for each key or receipt, in key order. With a `hash`, which is faster, only those of mutations are in that order.
   [[nodiscard]] std::span<Slot> slots() noexcept { return slots_; }
   // What the transactions need, in the order in which they need it; a slot may come again for its value. A store
   // loads in this order, until the next value would make more than Batch::bytes_max. Of the remaining slots, it need
@@ -105,13 +105,14 @@ class WriteStep {
   // After `decide`, it has all slots and pages. The store writes those that have changed.
   [[nodiscard]] Workspace& workspace() noexcept { return *workspace_; }  // NOLINT(bugprone-unchecked-optional-access)
   // Last, when the step is durable.
-  void return_records(BatchResult& result);
+  void name_used_keys(BatchResult& result);
 
  private:
   void make_sorted_slots(std::span<const Key* const> keys);
   void make_hashed_slots(std::span<const Key* const> keys, const SeededHash& hash);
   void plan_loads(std::size_t expected);
   void decide_mutations(ApplyGuard guard, ChangeSink& changes, BatchResult& result);
+  Outcome decide_mutation(const Mutation& mutation, Slot& slot, Slot* receipt, ApplyGuard guard, ChangeSink& changes);
   void decide_transactions(ApplyGuard guard, ChangeSink& changes, BatchResult& result);
   [[nodiscard]] Transaction& transaction_of(std::uint32_t item) const noexcept {
     return *batch_.transactions[item - batch_.mutations.size()];
@@ -122,7 +123,9 @@ class WriteStep {
   std::size_t mutations_ = 0;  // the first items
   bool spans_keys_ = false;
   std::vector<Slot> slots_;
-  std::vector<Slot*> uses_;  // the slot of each mutation, then of each declared key, then of each expected one
+  std::vector<Key> receipt_keys_;
+  // It has the slot of each mutation, then of each declared key, of each expected one, and of each receipt.
+  std::vector<Slot*> uses_;
   std::vector<Load> loads_;
   std::optional<Workspace> workspace_;
   std::function<void(std::uint32_t)> observer_;

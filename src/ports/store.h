@@ -52,6 +52,7 @@ struct ScanPage {
   // after a bounded number of scanned records, tombstones included.
   std::optional<std::string> next_after;
   std::size_t read_bytes = 0;  // A store that has to read the values that it leaves out counts all that it has read.
+  std::vector<Key> passed = {};  // A store that can have a cache names the deleted and expired records that it left out.
 };
 
 struct PurgeRequest {

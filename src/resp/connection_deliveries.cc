@@ -60,9 +60,8 @@ std::uint64_t Connection::sent_position() const noexcept {
   return position_before_queue(socket_.descriptor(), SIOCOUTQNSD, out_.written());
 }
 
-bool Connection::proxy_reports_failures() const noexcept {
-  return options_.proxies_report_failures && proxy_line_.was_taken();
-}
+// A proxy resets a connection whose answer it cannot pass on.
+bool Connection::proxy_reports_failures() const noexcept { return proxy_line_.was_taken(); }
 
 std::chrono::seconds Connection::delivery_grace() const noexcept {
   return proxy_reports_failures() ? proxy_failure_max : hand_over_grace;

@@ -70,7 +70,7 @@ void Connection::answer_held(const HeldRuns::Held& held, const Result<void>& com
   if (committed) {
     runner_.take_answers(*held.run, out_.buffer());
   } else {
-    held.run->refuse(store_error(session_, committed.error()), out_.buffer());
+    held.run->refuse(store_error(committed.error()), out_.buffer());
   }
   // If the client may have timed out, the answers are sent now. That fails if it has gone.
   if (held.sends && socket_.hung_up() && Presence::Wait{held.begun, socket_.hung_up_at()}.is_interrupted()) out_.send();
@@ -92,7 +92,7 @@ Task<void> Connection::repeat_held(HeldRuns::Held held, Error failure) {
     const bool repeats = stays_open() && !held.deadline.expired(MonotonicClock::now());
     if (repeats) progress = co_await runner_.advance(next, out_.buffer(), out_.unsent());
     const bool lacks_answer = !repeats || (progress.closes && ends() && !session_.presence.has_gone());
-    if (lacks_answer) next->refuse(store_error(session_, failure), out_.buffer());
+    if (lacks_answer) next->refuse(store_error(failure), out_.buffer());
     if (progress.closes) give_up_place(true);
     account_for(*next, held.begun, progress);
     next = std::move(progress.rest);

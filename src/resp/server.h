@@ -28,7 +28,6 @@ struct ServerOptions {
   std::chrono::milliseconds write_timeout{30'000};  // for a client that neither sends nor reads
   // For a client that a proxy names. The listener counts all others.
   std::size_t connections_per_address_max = std::numeric_limits<std::size_t>::max();
-  bool proxies_report_failures = false;  // They reset a connection whose answer they cannot pass on.
 };
 
 class Server final : public Protocol {

@@ -1,10 +1,12 @@
 armazem_layer(service
   SOURCES
     applier.cc
+    cache_generations.cc
     change_hub.cc
     collection_reads.cc
     enqueuer.cc
     expirer.cc
+    generation_record.cc
     group_commit.cc
     hand_over.cc
     leased_entries.cc
@@ -20,6 +22,7 @@ armazem_layer(service
     store_clock.cc
     stream_group_reads.cc
     transactor.cc
+    trusted_cache.cc
     upload_step.cc
     value_lengths.cc
     waiter_counts.cc
@@ -44,6 +47,7 @@ armazem_test(service_test
     purger_test.cc
     reader_cache_test.cc
     reader_test.cc
+    trusted_cache_test.cc
     writer_queue_test.cc
     writer_test.cc
   USES armazem_service armazem_test_doubles armazem_io)

@@ -1,36 +1,28 @@
 // The path of a batch into the system of record, the same for a server's own batches and for a worker's.
 //
-// Order of effects: the store's transaction commits, the cache is updated, `apply` returns. Clients are answered and
-// messages acknowledged after that. In any other order, a crash in between would leave an answer without a write, or
-// an old cache entry after a newer answer.
+// Order of effects: the store's transaction commits, the cache is updated or off (trusted_cache.h), `apply` returns.
+// Clients are answered and messages acknowledged after that. In any other order, a crash in between would leave an
+// answer without a write, or an old cache entry after a newer answer.
 //
-// The cache is a hint. If it cannot be updated within `cache_timeout`, the batch continues, and the entry's time to
-// live bounds how long an old value may be seen. An entry's age counts from before the transaction: a worker that was
-// paused in between may bring a record that has been replaced, and must not give it the full time to live.
+// A mutation replaces the cached entry of its key, and a transaction removes the entries of its keys. That includes
+// repetitions, which change nothing, because the first attempt may have died between the store and the cache.
 //
 // Thread rule: any executor.
 #pragma once
 
-#include <chrono>
-#include <cstdint>
 #include <vector>
 
-#include "core/metrics.h"
 #include "core/time.h"
-#include "ports/cache.h"
 #include "ports/store.h"
+#include "service/trusted_cache.h"
 
 namespace armazem {
 
-struct ApplierOptions {
-  std::chrono::milliseconds cache_timeout{250};  // for both tries together
-};
-
 class Applier {
  public:
-  // All must outlive the applier; `cache` may be null.
-  Applier(Store& store, Cache* cache, const TimeSource& time, ApplierOptions options = {}) noexcept
-      : store_(store), cache_(cache), time_(time), options_(options) {}
+  // All must outlive the applier. `cache` is null if no other process shares the store.
+  Applier(Store& store, TrustedCache* cache, const TimeSource& time) noexcept
+      : store_(store), cache_(cache), time_(time) {}
 
   // As Store::write and Store::apply.
   Task<Result<BatchResult>> write(Batch batch, ApplyGuard guard, Deadline deadline);
@@ -40,14 +32,10 @@ class Applier {
 
  private:
   Task<Result<BatchResult>> write_and_cache(Batch batch, ApplyGuard guard, Deadline deadline);
-  Task<void> update_cache(std::vector<CacheWrite> writes);
 
   Store& store_;
-  Cache* const cache_;
+  TrustedCache* const cache_;
   const TimeSource& time_;
-  const ApplierOptions options_;
-  // They stay old for a time to live at most.
-  Counter cache_failures_{"armazem_cache_write_failures_total", "Batches whose cache entries could not be written."};
 };
 
 }  // namespace armazem

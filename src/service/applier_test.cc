@@ -5,7 +5,6 @@
 namespace armazem::test {
 namespace {
 
-using Mode = CacheWrite::Mode;
 using Outcomes = Result<std::vector<Outcome>>;
 
 class ApplierTest : public ClusterTest {
@@ -24,11 +23,12 @@ class ApplierTest : public ClusterTest {
     store_.before = [outcomes](const auto&) -> std::optional<Outcomes> { return outcomes; };
   }
 
-  Applier applier_{store_, &cache_, time_};
+  Applier applier_{store_, &trusted_cache(), time_};
   Order order_;
 };
 
 TEST_F(ApplierTest, StoreThenCacheThenReturn) {
+  given_cached(put("k", "old", 0, 1));
   ASSERT_TRUE(apply({put("k", "v", 1)}).has_value());
   EXPECT_EQ(order_, (Order{"store", "cache", "return"}));
   EXPECT_EQ(cached("k")->value.bytes, "v");
@@ -43,11 +43,10 @@ TEST_F(ApplierTest, TheCacheLearnsTheWholeStateButNotTheHistory) {
   expected.history = {};
   EXPECT_EQ(cache_.told[0].key.text(), "k");
   EXPECT_EQ(cache_.told[0].record, expected);
-  EXPECT_EQ(cache_.told[0].mode, Mode::put);
   EXPECT_EQ(cache_.told[1].key.text(), "gone");
-  EXPECT_TRUE(cache_.told[1].record.tombstone);
-  EXPECT_EQ(cache_.told[1].record.version, version(2, 2));
-  EXPECT_TRUE(cached("gone")->tombstone);
+  EXPECT_TRUE(cache_.told[1].record->tombstone);
+  EXPECT_EQ(cache_.told[1].record->version, version(2, 2));
+  EXPECT_FALSE(cached("k").has_value()) << "only a reader creates an entry";
 }
 
 // The store gives it a version above the record's, whose clock was ahead. The time of its expiry stays.
@@ -57,8 +56,8 @@ TEST_F(ApplierTest, AnOvertakenWriteExpiresInTheCacheWhenItDoesInTheStore) {
   overtaken.may_restamp = true;
   ASSERT_EQ(apply({overtaken}).value()[0].verdict, Verdict::applied);
   ASSERT_EQ(cache_.told.size(), 1U);
-  EXPECT_EQ(cache_.told[0].record.expires_at_ms, stored("k")->expires_at_ms);
-  EXPECT_EQ(cache_.told[0].record.version, stored("k")->version);
+  EXPECT_EQ(cache_.told[0].record->expires_at_ms, stored("k")->expires_at_ms);
+  EXPECT_EQ(cache_.told[0].record->version, stored("k")->version);
 }
 
 // Whoever was paused after the transaction may bring what has been replaced meanwhile: it must not live anew.
@@ -77,10 +76,7 @@ TEST_F(ApplierTest, WhatTheCacheLearnsCountsFromBeforeTheTransaction) {
 
 TEST_F(ApplierTest, NothingIsToldWhenNothingWasApplied) {
   given({put("k", "newer", 10)});
-  const Mutation conditional = with(put("k", "w", 20), Condition::Kind::if_absent);
-  const auto outcomes = apply({put("k", "late", 5), conditional}).value();
-  EXPECT_EQ(outcomes[0].verdict, Verdict::superseded);
-  EXPECT_EQ(outcomes[1].verdict, Verdict::condition_failed);
+  EXPECT_EQ(apply({put("k", "late", 5)}).value()[0].verdict, Verdict::superseded);
   store_says({{Verdict::indeterminate, {}, {}, version(9, 9), false},
               {Verdict::too_old, {}, {}, {}, false},
               {Verdict::refused, {}, {}, {}, false}});
@@ -88,25 +84,30 @@ TEST_F(ApplierTest, NothingIsToldWhenNothingWasApplied) {
   EXPECT_EQ(cache_.calls, 0U);
 }
 
+// Another process has deleted the key, and died before it could update the cache.
+TEST_F(ApplierTest, AFailedConditionRemovesTheEntry) {
+  given_cached(put("k", "deleted", 1));
+  EXPECT_EQ(apply({with(remove("k", 2), Condition::Kind::if_present)}).value()[0].verdict, Verdict::condition_failed);
+  EXPECT_FALSE(cached("k").has_value());
+}
+
 TEST_F(ApplierTest, OnlyWhatWasAppliedIsTold) {
   given({put("b", "newer", 10)});
   ASSERT_TRUE(apply({put("a", "1", 1), put("b", "late", 5), put("c", "3", 3)}).has_value());
   ASSERT_EQ(cache_.told.size(), 2U);
   EXPECT_EQ(cache_.told[0].key.text(), "a");
-  EXPECT_EQ(cache_.told[0].record.value.bytes, "1");
+  EXPECT_EQ(cache_.told[0].record->value.bytes, "1");
   EXPECT_EQ(cache_.told[1].key.text(), "c");
-  EXPECT_EQ(cache_.told[1].record.value.bytes, "3");
+  EXPECT_EQ(cache_.told[1].record->value.bytes, "3");
 }
 
 // A redelivery: the worker before may have died between store and cache. This copy's value is perhaps not the record's.
-TEST_F(ApplierTest, AReplayRemovesWhatIsOlderThanTheRecord) {
+TEST_F(ApplierTest, AReplayRemovesTheEntry) {
   given({put("k", "mine", 1), put("k", "of another", 9)});
   given_cached(put("k", "before both", 0, 1));
   const auto outcomes = apply({put("k", "mine", 1)}).value();
   EXPECT_TRUE(outcomes[0].replayed);
   ASSERT_EQ(cache_.told.size(), 1U);
-  EXPECT_EQ(cache_.told[0].mode, Mode::remove_older);
-  EXPECT_EQ(cache_.told[0].record.version, version(9, 9)) << "the record's version, not the mutation's";
   EXPECT_FALSE(cached("k").has_value());
 }
 
@@ -128,6 +129,7 @@ TEST_F(ApplierTest, AReplayOfTheRecordItselfKeepsItsKeyInTheCache) {
 
 TEST_F(ApplierTest, AReplayedRestoreDoesNotPutItsValue) {
   given({put("k", "stored", 9)});
+  given_cached(put("k", "old", 1));
   Mutation restore = put("k", "from an edited export", 9);
   restore.restores = true;
   ASSERT_TRUE(apply({restore}).value()[0].replayed);
@@ -139,19 +141,12 @@ TEST_F(ApplierTest, AReplayOfAnEarlierStampDoesNotPutItsOwnVersion) {
   given({put("k", "v", 9, 77)});
   ASSERT_TRUE(apply({put("k", "v", 1, 77)}).has_value());
   ASSERT_EQ(cache_.told.size(), 1U);
-  EXPECT_EQ(cache_.told[0].mode, Mode::remove_older);
+  EXPECT_FALSE(cache_.told[0].record.has_value());
   EXPECT_FALSE(cached("k").has_value());
 }
 
-TEST_F(ApplierTest, WhatWasOvertakenInItsBatchIsNotTold) {
-  const Outcome overtaken{Verdict::applied, Effect::created, version(1, 1), version(2, 2), false};
-  store_says({overtaken, applied_at(version(2, 2), Effect::replaced)});
-  ASSERT_TRUE(apply({put("k", "1", 1), put("k", "2", 2)}).has_value());
-  ASSERT_EQ(cache_.told.size(), 1U);
-  EXPECT_EQ(cache_.told[0].record.value.bytes, "2");
-}
-
 TEST_F(ApplierTest, OfSeveralWritesOfAKeyTheNewestStaysInTheCache) {
+  given_cached(put("k", "old", 0, 1));
   const auto outcomes = apply({put("k", "3", 3), put("k", "1", 1), remove("k", 2)}).value();
   ASSERT_EQ(outcomes.size(), 3U);
   EXPECT_EQ(stored_bytes("k"), "3");
@@ -175,36 +170,19 @@ TEST_F(ApplierTest, GuardAndDeadlineReachTheStore) {
   EXPECT_EQ(late.error().code, ErrorCode::deadline_exceeded);
 }
 
-// A cache that is down
-// --------------------------------------------------------------------------------------------------
-
-TEST_F(ApplierTest, TheCacheIsAskedTwiceAndThenTheWriteGoesOn) {
-  cache_memory_.break_down({ErrorCode::unavailable, "down"});
-  const auto outcomes = apply({put("k", "v", 1)});
-  ASSERT_TRUE(outcomes.has_value());
-  EXPECT_EQ(outcomes->front(), applied_at(version(1, 1)));
-  EXPECT_EQ(cache_.calls, 2U);
-  EXPECT_EQ(metric_value("armazem_cache_write_failures_total"), 1U);
-}
-
-TEST_F(ApplierTest, ASecondTryThatSucceedsIsNoFailure) {
-  int calls = 0;
-  cache_.before_write = [&]() -> std::optional<Result<void>> {
-    if (++calls == 1) return fail(ErrorCode::unavailable, "moved");
-    return std::nullopt;
+// Its first attempt may have deleted the key, and died before it could update the cache.
+TEST_F(ApplierTest, ATransactionRemovesTheEntriesOfItsKeysEvenIfItChangesNothing) {
+  struct Idle final : Transaction {
+    void run(TransactionView& view) override { EXPECT_FALSE(view.get(view.open(key("undeclared"))).live); }
   };
-  ASSERT_TRUE(apply({put("k", "v", 1)}).has_value());
-  EXPECT_EQ(metric_value("armazem_cache_write_failures_total"), 0U);
-  EXPECT_EQ(cached("k")->value.bytes, "v");
-}
-
-TEST_F(ApplierTest, ASlowCacheCostsItsTimeoutOnceAndNotMore) {
-  cache_.slow = true;
-  const MonotonicTime begun = time_.now();
-  ASSERT_TRUE(apply({put("k", "v", 1)}).has_value());
-  EXPECT_EQ(time_.now() - begun, ApplierOptions{}.cache_timeout);
-  EXPECT_EQ(metric_value("armazem_cache_write_failures_total"), 1U);
-  EXPECT_EQ(stored_bytes("k"), "v");
+  given_cached(put("k", "deleted", 1));
+  given_cached(put("undeclared", "deleted", 1));
+  const auto transaction = std::make_shared<Idle>();
+  transaction->keys = {{key("k")}, {key("k")}, {Key::internal("receipt")}};
+  ASSERT_TRUE(executor_.run(applier_.write({{}, {transaction}}, {}, in_time())).has_value());
+  EXPECT_EQ(cache_.told.size(), 2U);
+  EXPECT_FALSE(cached("k").has_value());
+  EXPECT_FALSE(cached("undeclared").has_value());
 }
 
 TEST_F(ApplierTest, WithoutACacheTheStoresTaskIsPassedThrough) {

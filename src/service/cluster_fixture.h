@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <string>
@@ -116,20 +117,22 @@ class CacheWrapper final : public Cache {
  public:
   explicit CacheWrapper(Cache& inner) : inner_(inner) {}
 
-  Task<Result<CacheLookup>> get(const Key& key, Deadline deadline) override {
+  [[nodiscard]] std::uint64_t layout() const override { return inner_.layout(); }
+  Task<Result<CacheLookup>> get(CacheGeneration generation, const Key& key, OnMiss on_miss,
+                                Deadline deadline) override {
     ++gets;
     if (slow) {
       co_await sleep_until(deadline.time());
       co_return fail(ErrorCode::deadline_exceeded, "the cache is slow");
     }
-    co_return co_await inner_.get(key, deadline);
+    co_return co_await inner_.get(generation, key, on_miss, deadline);
   }
-  Task<Result<bool>> fill(const Key& key, const std::optional<Record>& record, Lease lease,
-                          Deadline deadline) override {
+  Task<Result<bool>> fill(CacheGeneration generation, const Key& key, const std::optional<Record>& record,
+                          FillToken token, Deadline deadline) override {
     ++fills;
-    co_return co_await inner_.fill(key, record, lease, deadline);
+    co_return co_await inner_.fill(generation, key, record, token, deadline);
   }
-  Task<Result<void>> write(std::span<const CacheWrite> writes, Deadline deadline) override {
+  Task<Result<void>> write(CacheGeneration generation, std::span<const CacheWrite> writes, Deadline deadline) override {
     ++calls;
     told.insert(told.end(), writes.begin(), writes.end());
     if (slow) {
@@ -139,7 +142,7 @@ class CacheWrapper final : public Cache {
     if (before_write) {
       if (auto instead = before_write()) co_return std::move(*instead);
     }
-    const Result<void> done = co_await inner_.write(writes, deadline);
+    const Result<void> done = co_await inner_.write(generation, writes, deadline);
     if (after_write) after_write();
     co_return done;
   }
@@ -186,7 +189,7 @@ class SkewedTime final : public TimeSource {
 // The writing half of one API server: both roads, its own clock.
 class TestServer {
  public:
-  TestServer(Store& store, Cache* cache, MemoryQueue& broker, SteppedExecutor& executor, const TestTime& time,
+  TestServer(Store& store, TrustedCache* cache, MemoryQueue& broker, SteppedExecutor& executor, const TestTime& time,
              std::int64_t clock_ahead_ms = 0, std::uint64_t first_op = 0, EnqueuerOptions options = {},
              WriterOptions writer_options = {})
       : wall(time, clock_ahead_ms),
@@ -195,7 +198,7 @@ class TestServer {
         batcher(applier, executor, time, {}),
         publisher(broker.connect_publisher(relay)),
         enqueuer(*publisher, executor, time, options),
-        writer(batcher, &enqueuer, clock, ops, time, writer_options),
+        writer(batcher, &enqueuer, clock, ops, time, writer_options, cache != nullptr ? &cache->generations() : nullptr),
         executor_(executor) {
     relay.to = &enqueuer;
     executor_.run_ready();
@@ -231,6 +234,24 @@ class TestServer {
 
 class ClusterTest : public testing::Test {
  protected:
+  ~ClusterTest() override {
+    for (TrustedCache& process : processes_) process.generations().stop();
+    EXPECT_TRUE(executor_.run_until([this] { return following_.running() == 0; }));
+  }
+
+  // Starts one more process, and waits until it can use the cache. The wall clock does not move meanwhile.
+  TrustedCache& add_process(Cache* cache) {
+    const std::uint64_t wall_ms = time_.wall_ms();
+    TrustedCache& process = processes_.emplace_back(generation_store_, cache, time_, generation_ops_);
+    following_.spawn(process.generations().run());
+    const auto is_on = [&] { return process.generations().trusted().value_or(CacheGeneration()).is_on(); };
+    EXPECT_TRUE(executor_.run_until(is_on));
+    time_.set_wall_ms(wall_ms);
+    return process;
+  }
+  TrustedCache& trusted_cache() { return processes_.empty() ? add_process(&cache_) : processes_.front(); }
+  CacheGeneration generation() { return trusted_cache().generations().last_seen(); }
+
   std::optional<Record> stored(const std::string& name) {
     const Key wanted = key(name);
     return memory_.get(wanted, in_time()).take_ready().value();
@@ -239,12 +260,9 @@ class ClusterTest : public testing::Test {
     const auto record = stored(name);
     return record && !record->tombstone ? record->value.bytes : "(none)";
   }
-  // What stands in the cache; takes out no lease that a test could miss.
   std::optional<Record> cached(const std::string& name) {
     const Key wanted = key(name);
-    const CacheLookup found = cache_memory_.get(wanted, in_time()).take_ready().value();
-    if (found.lease) cache_memory_.evict(wanted);
-    return found.record;
+    return cache_memory_.get(generation(), wanted, OnMiss::change_nothing, in_time()).take_ready().value().record;
   }
   // Puts a state into the store, past everything under test.
   void given(std::vector<Mutation> mutations) {
@@ -252,10 +270,14 @@ class ClusterTest : public testing::Test {
   }
   // Puts an entry into the cache, past everything under test.
   void given_cached(const Mutation& mutation) {
-    Record record{
+    const Record record{
         mutation.value, mutation.kind == Mutation::Kind::remove, mutation.version, mutation.expires_at_ms, {}};
-    const std::vector<CacheWrite> writes{{mutation.key, std::move(record), CacheWrite::Mode::put}};
-    ASSERT_TRUE(cache_memory_.write(writes, in_time()).take_ready().has_value());
+    cache_memory_.evict(mutation.key);
+    const FillToken token = take_token(mutation.key);
+    ASSERT_TRUE(cache_memory_.fill(generation(), mutation.key, record, token, in_time()).take_ready().value());
+  }
+  FillToken take_token(const Key& wanted) {
+    return cache_memory_.get(generation(), wanted, OnMiss::take_token, in_time()).take_ready().value().token.value();
   }
   [[nodiscard]] Deadline in_time() const { return Deadline::after(time_.now(), std::chrono::seconds(60)); }
 
@@ -266,6 +288,14 @@ class ClusterTest : public testing::Test {
   StoreWrapper store_{faulty_};
   MemoryCache cache_memory_{time_};
   CacheWrapper cache_{cache_memory_};
+  // The generations have a store of their own, so that their reads do not meet the faults that a test has prepared.
+  MemoryStore generation_memory_{time_};
+  FaultyStore generation_store_{generation_memory_};
+
+ private:
+  CountedOpIds generation_ops_{9'000'000'000};
+  std::deque<TrustedCache> processes_;
+  TaskScope following_{executor_};
 };
 
 }  // namespace armazem::test

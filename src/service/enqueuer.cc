@@ -55,7 +55,8 @@ Task<QueuedWrite> Enqueuer::submit(const Mutation& mutation, DecisionWait wait) 
 bool Enqueuer::refuses(const Write& write, Partition& partition, MonotonicTime now) {
   if (closing_ || gathering_ >= options_.pending_mutations_max) return true;
   if (gathering_bytes_ + write.mutation.size_bytes() > options_.pending_bytes_max) return true;
-  const bool suspect = partition.failures > 0 || is_silent(partition, now);
+  const bool lacks_workers = workers_silent_ && !write.wait.may_stay_queued && !write.wait.needs_worker;
+  const bool suspect = partition.failures > 0 || is_silent(partition, now) || lacks_workers;
   if (write.wait.no_alternative ? partition.failures < 2 : !suspect) return false;
   if (now < partition.next_probe) return true;
   partition.next_probe = now + options_.probe_interval;
@@ -156,7 +157,7 @@ void Enqueuer::confirm(Write& write, MonotonicTime now, Wakeups& woken) {
   write.confirmed_at = now;
   ++confirmed_;
   confirmed_metric_.add();
-  if (stops_waiting_ || write.wait.until <= now || (!write.wait.client_asked && workers_silent(now))) {
+  if (stops_waiting_ || write.wait.until <= now || (!write.wait.needs_worker && workers_silent(now))) {
     finish(write, Status::confirmed, woken);
   } else if (write.reply_lost) {
     finish(write, Status::reply_lost, woken);
@@ -236,7 +237,7 @@ void Enqueuer::expire(MonotonicTime now) {
     if (write->stage != Write::Stage::confirmed) continue;
     const bool hangs = partitions_[write->partition].newest_decided > write->message &&
                        write->confirmed_at + options_.overtaken_after <= now;
-    if (write->wait.until <= now || (silent && !write->wait.client_asked)) {
+    if (write->wait.until <= now || (silent && !write->wait.needs_worker)) {
       ended.emplace_back(write, Status::confirmed);
     } else if (hangs) {
       ended.emplace_back(write, Status::reply_lost);

@@ -20,7 +20,9 @@
 // or has not confirmed one message: a slow queue is better than none.
 //
 // A worker that hangs keeps its messages until the broker misses its heartbeats. A write in a message that later ones
-// have overtaken for `overtaken_after` does not wait for it: its writer applies it directly.
+// have overtaken for `overtaken_after` does not wait for it: its writer applies it directly. So do the writers of all
+// confirmed writes while no worker replies at all. Every partition is suspect then, so that the queue does not fill with
+// writes that were applied already.
 //
 // Thread rule: `submit`, `expire` and the methods of ReplySink from any thread.
 #pragma once
@@ -50,8 +52,7 @@ struct EnqueuerOptions {
   std::chrono::milliseconds confirm_timeout{2'000};
   std::chrono::milliseconds silence_after{300};
   std::chrono::milliseconds probe_interval{500};
-  // Confirmed mutations have had no reply for this long: the workers are unavailable. Until the next reply, only
-  // clients that asked for it wait.
+  // Confirmed mutations have had no reply for this long: the workers are unavailable until the next reply.
   std::chrono::milliseconds workers_silent_after{1'000};
   std::chrono::milliseconds overtaken_after{500};
   std::chrono::milliseconds replies_awaited{0};  // 0: a message is in progress until its confirm
@@ -73,8 +74,9 @@ struct QueuedWrite {
 // How long a write waits for a worker's decision once it is confirmed.
 struct DecisionWait {
   MonotonicTime until;  // the past: not at all
-  bool client_asked = false;  // for this time: wait even if workers are silent
+  bool needs_worker = false;  // Nobody else will apply it, so it also waits for silent workers.
   bool no_alternative = false;  // the store cannot take the write: use a silent partition, too
+  bool may_stay_queued = false;  // Its client accepts a 202, so it enters the queue although the workers are silent.
 };
 
 class Enqueuer final : public ReplySink {
@@ -98,7 +100,7 @@ class Enqueuer final : public ReplySink {
   void on_replies_lost() override;
 
   // From now on a write ends as soon as it is confirmed. For a server that stops: it may end before a worker replies,
-  // and its clients would get no answer.
+  // so it applies the waiting writes itself.
   void stop_waiting();
   // Whether `stop_waiting` was called.
   [[nodiscard]] bool stops() const;
@@ -153,7 +155,7 @@ class Enqueuer final : public ReplySink {
   Counter mutations_{"armazem_enqueuer_mutations_total", "Mutations in them."};
   Counter unconfirmed_{"armazem_enqueuer_unconfirmed_total", "Messages that the queue did not confirm."};
   Counter turned_away_{"armazem_enqueuer_turned_away_total",
-                       "Mutations applied directly because the queue was unavailable."};
+                       "Mutations applied directly because the queue or the workers were unavailable."};
   Counter replies_{"armazem_enqueuer_replies_total", "Replies of workers."};
   Counter unclaimed_{"armazem_enqueuer_replies_unclaimed_total", "Replies for which no request was waiting any more."};
   Counter overtaken_{"armazem_enqueuer_overtaken_total",

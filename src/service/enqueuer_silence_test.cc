@@ -132,6 +132,7 @@ TEST_F(EnqueuerTest, SilentWorkersKeepNobodyWaitingWhoDidNotAskForIt) {
   const Write& later = submit(put("c", "v", 3), patient(5'000));
   end(2);
   EXPECT_EQ(later.status(), QueueStatus::confirmed) << "at its confirm";
+  EXPECT_EQ(submit(put("e", "v", 5), patient(5'000)).status(), QueueStatus::not_queued) << "one probe is enough";
   const Write& asked_later = submit(put("d", "v", 4), named(5'000));
   end(3);
   EXPECT_TRUE(asked_later.waits());

@@ -4,6 +4,9 @@
 #include <iterator>
 #include <utility>
 
+#include "service/failover_wait.h"
+#include "service/trusted_cache.h"
+
 namespace armazem {
 namespace {
 
@@ -50,16 +53,20 @@ Task<Result<ListPage>> Lister::page(ListRequest request, Deadline deadline) {
   if (!place) co_return fail(ErrorCode::overloaded, "too many lists are being made");
   if (!request.delimiter.empty()) co_return co_await grouped_page(std::move(request), deadline);
   const MonotonicTime stop = time_.now() + std::min(request.time_max, options_.page_time);
-  const std::uint64_t now_ms = request.with_expired ? 0 : time_.wall_ms();
+  const std::uint64_t now_ms = request.is_for_deleting ? 0 : time_.wall_ms();
   ScanRequest scan{std::move(request.prefix), std::move(request.after), request.entries_max,
                    request.bytes_max,         request.keys_only,        now_ms};
   ListPage page;
   // A store looks at a bounded number of records at a time, dead ones included; so its pages may be short.
   while (true) {
     scan.read_bytes_max = request.read_bytes_max - page.read_bytes;
-    auto scanning = request.moment != nullptr ? request.moment->scan(scan, deadline) : store_.scan(scan, deadline);
+    auto scanning = request.moment != nullptr ? request.moment->scan(scan, deadline) : scan_store(scan, deadline);
     Result<ScanPage> found = co_await std::move(scanning);
     if (!found) co_return fail(std::move(found.error()));
+    if (request.is_for_deleting && cache_ != nullptr) {
+      Result<void> removed = co_await remove_from_cache(std::move(found->passed));
+      if (!removed) co_return fail(std::move(removed.error()));
+    }
     const std::size_t bytes = bytes_of(*found);
     const std::size_t entries = found->entries.size();
     append(page, std::move(*found));
@@ -69,6 +76,18 @@ Task<Result<ListPage>> Lister::page(ListRequest request, Deadline deadline) {
     scan.bytes_max -= bytes;
     scan.after = page.next_after;
   }
+}
+
+Task<Result<ScanPage>> Lister::scan_store(const ScanRequest& request, Deadline deadline) {
+  FailoverWait wait(time_, options_.failover_wait, deadline);
+  co_return co_await wait.repeat([&] { return store_.scan(request, deadline); });
+}
+
+Task<Result<void>> Lister::remove_from_cache(std::vector<Key> keys) {
+  std::vector<CacheWrite> removals;
+  removals.reserve(keys.size());
+  for (Key& key : keys) removals.push_back({std::move(key)});
+  co_return co_await cache_->update(removals);
 }
 
 // One scan for each group: the next one begins after all keys of the group.
@@ -90,7 +109,7 @@ Task<Result<ListPage>> Lister::grouped_page(ListRequest request, Deadline deadli
       scan.after->pop_back();
     }
     scan.read_bytes_max = request.read_bytes_max - page.read_bytes;
-    Result<ScanPage> found = co_await store_.scan(scan, deadline);
+    Result<ScanPage> found = co_await scan_store(scan, deadline);
     if (!found) co_return fail(std::move(found.error()));
     page.read_bytes += found->read_bytes;
     std::string group;

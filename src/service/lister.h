@@ -20,6 +20,8 @@
 
 namespace armazem {
 
+class TrustedCache;
+
 struct ListRequest {
   std::string prefix;
   std::optional<std::string> after;
@@ -31,7 +33,9 @@ struct ListRequest {
   std::string delimiter;
   bool prefixes_only = false;  // with a delimiter: leaves out the entries
   std::chrono::milliseconds time_max = std::chrono::milliseconds::max();  // if less than ListerOptions::page_time
-  bool with_expired = false;  // For deletes, without a delimiter: a clock that is ahead may only hide these values.
+  // The caller deletes what is listed, and gives no delimiter. It also gets the expired values, which a clock that is
+  // ahead may only hide. Deleted keys leave the cache, because whoever deleted them may have died before it did that.
+  bool is_for_deleting = false;
   StoreMoment* moment = nullptr;  // With it, and without a delimiter, the page shows that moment.
   std::size_t read_bytes_max = std::numeric_limits<std::size_t>::max();  // See ScanRequest.
 };
@@ -48,13 +52,14 @@ struct ListerOptions {
   std::size_t pages_max = 64;
   // After this time a page ends as it is, even without an entry: many deleted keys lie between two live ones.
   std::chrono::milliseconds page_time{1'000};
+  std::chrono::milliseconds failover_wait{0};  // A page waits this long for a store that is unavailable.
 };
 
 class Lister {
  public:
-  // Both must outlive the lister.
-  Lister(Store& store, const TimeSource& time, ListerOptions options = {}) noexcept
-      : store_(store), time_(time), options_(options), pages_(options.pages_max) {}
+  // All must outlive the lister; `cache` may be null.
+  Lister(Store& store, const TimeSource& time, TrustedCache* cache = nullptr, ListerOptions options = {}) noexcept
+      : store_(store), time_(time), cache_(cache), options_(options), pages_(options.pages_max) {}
 
   // A full page, or the last one, or as much of it as could be found in the time. `next_after` is set whenever more may
   // follow. Errors are the store's; overloaded also when `pages_max` are being made.
@@ -63,10 +68,13 @@ class Lister {
   Task<Result<std::unique_ptr<StoreMoment>>> hold_moment(Deadline deadline) { return store_.hold_moment(deadline); }
 
  private:
+  Task<Result<ScanPage>> scan_store(const ScanRequest& request, Deadline deadline);
+  Task<Result<void>> remove_from_cache(std::vector<Key> keys);
   Task<Result<ListPage>> grouped_page(ListRequest request, Deadline deadline);
 
   Store& store_;
   const TimeSource& time_;
+  TrustedCache* const cache_;
   const ListerOptions options_;
   Semaphore pages_;
 };

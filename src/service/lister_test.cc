@@ -213,7 +213,7 @@ Task<void> list_once(Lister& lister, std::vector<Result<ListPage>>& into) {
 }
 
 TEST_F(ListerTest, OnlySoManyPagesAreMadeAtOnce) {
-  Lister lister(store_, time_, {.pages_max = 2});
+  Lister lister(store_, time_, nullptr, {.pages_max = 2});
   std::vector<Result<ListPage>> pages;
   store_.hold();
   TaskScope scope(executor_);

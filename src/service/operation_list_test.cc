@@ -43,7 +43,7 @@ class OperationListTest : public ClusterTest {
   }
 
   HybridClock clock_{time_};
-  Applier applier_{store_, &cache_, time_};
+  Applier applier_{store_, nullptr, time_};
   GroupCommit batcher_{applier_, executor_, time_, {.transaction_bytes_max = 200}};
   Transactor transactor_{store_, batcher_, clock_, time_};
   std::uint64_t ops_ = 0;
@@ -57,7 +57,6 @@ TEST_F(OperationListTest, ReadsSeeTheWritesBeforeThemAndAKeyGetsOneVersion) {
   EXPECT_EQ(answer.results[3].value.bytes, "8");
   EXPECT_EQ(stored("k").value().history.entries().size(), 1U);
   for (std::size_t i = 1; i < 4; ++i) EXPECT_EQ(answer.results[i].version, stored("k").value().version);
-  EXPECT_EQ(cached("k").value().value.bytes, "8");
 }
 
 TEST_F(OperationListTest, AFailureUndoesAllOrOnlyItself) {

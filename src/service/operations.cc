@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "core/mutation_receipt.h"
 #include "core/stamps.h"
 
 namespace armazem {
@@ -17,9 +18,24 @@ std::string_view to_string(OperationState::Status status) noexcept {
 }
 
 Task<Result<OperationState>> Operations::look_up(const Key& key, Version operation, Deadline deadline) {
-  const Result<std::optional<Record>> found = co_await store_.get(key, deadline);
+  const MonotonicTime asked = time_.now();
+  Result<std::optional<Record>> found = co_await store_.get(key, deadline);
   if (!found) co_return fail(found.error());
-  co_return judge(*found, operation);
+  OperationState state = judge(*found, operation);
+  // A repeated request changes nothing, so only the receipt of its first attempt may know of it.
+  if (state.status != OperationState::Status::applied && *found) {
+    const Key receipt_key = receipt_key_of(key, operation.op());
+    const Result<std::optional<Record>> receipt = co_await store_.get(receipt_key, deadline);
+    if (!receipt) co_return fail(receipt.error());
+    const std::optional<Outcome> first = outcome_in(*receipt, (*found)->version, time_.wall_ms());
+    // A write that was applied between the two reads is left to the next look, which has its record for the cache.
+    if (first && first->version <= first->current) state = {OperationState::Status::applied, first->version, first->effect};
+  }
+  if (cache_ == nullptr || state.status != OperationState::Status::applied) co_return state;
+  const CacheWrite write{key, std::move(*found), asked};
+  const Result<void> updated = co_await cache_->update({&write, 1});
+  if (!updated) co_return fail(ErrorCode::unavailable, updated.error().message);
+  co_return state;
 }
 
 OperationState Operations::judge(const std::optional<Record>& record, const Version& operation) const {

@@ -1,5 +1,7 @@
 // What became of a write, by its version: answered from the record's history.
 //
+// "Applied" acknowledges the write, so the cache is updated before that answer. Its worker may not have got that far.
+//
 // Thread rule: any thread; stateless.
 #pragma once
 
@@ -8,6 +10,7 @@
 #include "core/limits.h"
 #include "core/time.h"
 #include "ports/store.h"
+#include "service/trusted_cache.h"
 
 namespace armazem {
 
@@ -34,9 +37,9 @@ struct OperationsOptions {
 
 class Operations {
  public:
-  // Both must outlive the object.
-  Operations(Store& store, const TimeSource& time, OperationsOptions options = {}) noexcept
-      : store_(store), time_(time), options_(options) {}
+  // All must outlive the object; `cache` may be null.
+  Operations(Store& store, const TimeSource& time, OperationsOptions options = {}, TrustedCache* cache = nullptr) noexcept
+      : store_(store), cache_(cache), time_(time), options_(options) {}
 
   // `key` must stay alive until the task has ended. Errors are the store's.
   Task<Result<OperationState>> look_up(const Key& key, Version operation, Deadline deadline);
@@ -45,6 +48,7 @@ class Operations {
   [[nodiscard]] OperationState judge(const std::optional<Record>& record, const Version& operation) const;
 
   Store& store_;
+  TrustedCache* const cache_;
   const TimeSource& time_;
   const OperationsOptions options_;
 };

@@ -46,7 +46,7 @@ class QueuedWritesTest : public ClusterTest {
   TestServer server_{store_, nullptr, broker_, executor_, time_};
   std::unique_ptr<QueueConsumer> consumer_ = broker_.connect_consumer();
   QueueBarrier barrier_{server_.enqueuer, server_.clock, server_.ops};
-  Reader reader_{store_, &cache_, time_, {.writes_may_be_pending = true}};
+  Reader reader_{store_, &trusted_cache(), time_, {.writes_may_be_pending = true}};
   Version token_;
   std::string end_ = "waits";
 

@@ -4,28 +4,24 @@
 #include <utility>
 
 #include "core/stamps.h"
+#include "service/failover_wait.h"
 #include "service/queue_barrier.h"
 
 namespace armazem {
 
-bool SharedReads::joins(const Key& key, OneShot<Found>& shared) {
-  Shard& shard = shard_of(key);
-  const MutexLock lock(shard.mutex);
-  const auto [read, is_new] = shard.reads.try_emplace(key.text());
-  if (!is_new) read->second.push_back(&shared);
-  return !is_new;
-}
-
-void SharedReads::finish(const Key& key, const Found& found) {
-  Wakeups woken;
-  Shard& shard = shard_of(key);
-  const MutexLock lock(shard.mutex);
-  const auto read = shard.reads.find(key.text());
-  for (OneShot<Found>* shared : read->second) shared->deliver(found, woken);
-  shard.reads.erase(read);
-}
-
 Task<Result<ReadAnswer>> Reader::read(const Key& key, ReadRequest request, Deadline deadline) {
+  if (options_.failover_wait.count() > 0) return read_through_failover(key, request, deadline);
+  return read_once(key, request, deadline);
+}
+
+Task<Result<ReadAnswer>> Reader::read_through_failover(const Key& key, ReadRequest request, Deadline deadline) {
+  for (FailoverWait wait(time_, options_.failover_wait, deadline);;) {
+    Result<ReadAnswer> answer = co_await read_once(key, request, deadline);
+    if (!co_await wait.wants_repeat(answer)) co_return answer;
+  }
+}
+
+Task<Result<ReadAnswer>> Reader::read_once(const Key& key, const ReadRequest& request, Deadline deadline) {
   if (cache_ != nullptr) {
     return request.strong ? read_strong(key, request, deadline) : read_cached(key, request, deadline);
   }
@@ -61,34 +57,26 @@ Task<Result<ReadAnswer>> Reader::confirm_expiry(const Key& key, Deadline deadlin
 }
 
 Task<Result<ReadAnswer>> Reader::read_cached(const Key& key, ReadRequest request, Deadline deadline) {
-  Result<CacheLookup> looked_up = co_await cache_->get(key, cache_deadline(deadline));
-  std::optional<ReadAnswer> cached = answer_from(looked_up, request.at_least);
-  if (cached) co_return std::move(*cached);
-  const std::optional<Lease> lease = looked_up ? looked_up->lease : std::nullopt;
-  bool joined = true;
-  const auto load_once = [&] {
-    joined = false;
-    return load(key, lease, deadline);
-  };
-  Found found = co_await shared_.run(key, load_once);
-  // A lease is only good for what is read after it was granted, and a read that was joined may have begun earlier. An
-  // unused lease would keep all other readers from filling until it runs out, and a busy key might stay uncached for
-  // good.
-  if (joined && lease) {
-    Found own = co_await load(key, lease, deadline);
-    if (own) found = std::move(own);
+  const std::optional<CacheGeneration> trusted = cache_->generations().trusted();
+  const CacheGeneration generation =
+      trusted || !request.max_stale ? trusted.value_or(CacheGeneration()) : cache_->generations().last_seen();
+  std::optional<FillToken> token;
+  if (generation.is_on()) {
+    // Writers may be ignoring a generation that is not trusted, so nothing may enter it.
+    const OnMiss on_miss = trusted ? OnMiss::take_token : OnMiss::change_nothing;
+    Result<CacheLookup> looked_up = co_await cache_->cache()->get(generation, key, on_miss, cache_deadline(deadline));
+    std::optional<ReadAnswer> cached = answer_from(looked_up, request.at_least);
+    if (cached && (trusted || std::chrono::seconds(cached->age_ms / 1000) <= request.max_stale)) {
+      co_return std::move(*cached);
+    }
+    if (looked_up) token = looked_up->token;
   }
-  // Perhaps the cache is only slow. While the store is unavailable, that is worth a longer wait.
-  if (!found && !looked_up) {
-    const MonotonicTime until = std::min(deadline.time(), time_.now() + options_.cache_timeout_without_store);
-    looked_up = co_await cache_->get(key, Deadline::at(until));
-    cached = answer_from(looked_up, request.at_least);
-    if (cached) co_return std::move(*cached);
-  }
-  // The read that was joined may have begun before the version was written, or the version is still on its way.
-  const bool again = found && !new_enough(*found, request.at_least);
-  if (again) found = co_await read_at_least(key, request.at_least, deadline);
-  co_return live_only(std::move(found));
+  reads_.add();
+  Found found = co_await store_.get(key, deadline);
+  if (found && token) co_await fill(generation, key, *found, *token, deadline);
+  // The version may still be on its way through the queue.
+  if (found && !new_enough(*found, request.at_least)) found = co_await read_at_least(key, request.at_least, deadline);
+  co_return co_await strong_answer(key, std::move(found), deadline);
 }
 
 std::optional<ReadAnswer> Reader::answer_from(Result<CacheLookup>& looked_up, const Version& at_least) {
@@ -118,7 +106,8 @@ Task<Reader::Found> Reader::read_at_least(const Key& key, Version at_least, Dead
   const MonotonicTime give_up = std::min(deadline.time(), time_.now() + options_.session_wait);
   while (true) {
     const MonotonicTime asked = time_.now();
-    Found found = co_await read_store(key, deadline);
+    reads_.add();
+    Found found = co_await store_.get(key, deadline);
     if (!found) co_return found;
     if (cache_ != nullptr) co_await repair(key, *found, asked, deadline);
     if (!options_.writes_may_be_pending || new_enough(*found, at_least)) co_return found;
@@ -138,7 +127,8 @@ Task<Result<void>> Reader::wait_for(std::span<const DeclaredKey> keys, Version t
   const auto has_passed = [&](const std::optional<Record>& record) { return new_enough(record, token); };
   const MonotonicTime give_up = std::min(deadline.time(), time_.now() + options_.session_wait);
   while (true) {
-    const Result<Snapshot> found = co_await store_.get_many(keys, 0, deadline);
+    FailoverWait wait(time_, options_.failover_wait, deadline);
+    const Result<Snapshot> found = co_await wait.repeat([&] { return store_.get_many(keys, 0, deadline); });
     if (!found) co_return fail(found.error());
     if (std::ranges::any_of(found->records, has_write) || std::ranges::all_of(found->records, has_passed)) break;
     if (time_.now() + options_.session_poll < give_up) {
@@ -157,34 +147,22 @@ Task<Result<void>> Reader::wait_for(std::span<const DeclaredKey> keys, Version t
   co_return Result<void>();
 }
 
-Task<Reader::Found> Reader::load(const Key& key, std::optional<Lease> lease, Deadline deadline) {
-  Found found = co_await read_store(key, deadline);
-  if (!found || !lease) co_return found;
-  const Result<bool> filled = co_await cache_->fill(key, *found, *lease, cache_deadline(deadline));
+Task<void> Reader::fill(CacheGeneration generation, const Key& key, const std::optional<Record>& record,
+                        FillToken token, Deadline deadline) {
+  const Result<bool> filled = co_await cache_->cache()->fill(generation, key, record, token, cache_deadline(deadline));
   if (!filled) {
     lookups_[error].add();
   } else {
     fills_[*filled].add();
   }
-  co_return found;
 }
 
-Task<Reader::Found> Reader::read_store(const Key& key, Deadline deadline) {
-  const Semaphore::Place place(store_reads_);
-  if (!place) {
-    refused_.add();
-    co_return fail(ErrorCode::overloaded, "too many reads are waiting for the store");
-  }
-  reads_.add();
-  co_return co_await store_.get(key, deadline);
-}
-
-// Only ever replaces what is there: had the entry been lost meanwhile, this record might be older than what was in it.
+// It shows plain readers a write whose process died before it could update the cache. No answer depends on its success.
 Task<void> Reader::repair(const Key& key, const std::optional<Record>& record, MonotonicTime since, Deadline deadline) {
-  if (!record) co_return;
-  std::vector<CacheWrite> writes;
-  writes.push_back({key, *record, CacheWrite::Mode::replace_only, since});
-  const Result<void> done = co_await cache_->write(writes, cache_deadline(deadline));
+  const CacheGeneration generation = cache_->generations().trusted().value_or(CacheGeneration());
+  if (!record || !generation.is_on()) co_return;
+  const CacheWrite write{key, record, since};
+  const Result<void> done = co_await cache_->cache()->write(generation, {&write, 1}, cache_deadline(deadline));
   if (!done) lookups_[error].add();
 }
 

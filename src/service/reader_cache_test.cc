@@ -1,6 +1,5 @@
 // Reads with a cache.
 #include <deque>
-#include <stdexcept>
 
 #include "core/metrics.h"
 #include "service/cluster_fixture.h"
@@ -15,8 +14,7 @@ class ReaderCacheTest : public ClusterTest {
  protected:
   struct Read {
     std::optional<Result<ReadAnswer>> ended{};
-    bool threw = false;
-    [[nodiscard]] bool waits() const { return !ended && !threw; }
+    [[nodiscard]] bool waits() const { return !ended; }
     [[nodiscard]] const ReadAnswer& answer() const { return ended.value().value(); }
     [[nodiscard]] ErrorCode error() const { return ended.value().error().code; }
     [[nodiscard]] std::string bytes() const { return answer().record ? answer().record->value.bytes : "(none)"; }
@@ -29,8 +27,10 @@ class ReaderCacheTest : public ClusterTest {
     EXPECT_EQ(scope_.running(), 0U) << "a read was never answered";
   }
 
-  void start(ReaderOptions options, Cache* cache) { reader_ = std::make_unique<Reader>(store_, cache, time_, options); }
-  void start(ReaderOptions options = {}) { start(options, &cache_); }
+  void start(ReaderOptions options, TrustedCache* cache) {
+    reader_ = std::make_unique<Reader>(store_, cache, time_, options);
+  }
+  void start(ReaderOptions options = {}) { start(options, &trusted_cache()); }
 
   // Goes as far as it can without time passing.
   Read& read(const std::string& name, ReadRequest request, Deadline deadline) {
@@ -42,11 +42,7 @@ class ReaderCacheTest : public ClusterTest {
   Read& read(const std::string& name, ReadRequest request = {}) { return read(name, request, in_time()); }
   Task<void> run(Read& read, std::string name, ReadRequest request, Deadline deadline) {
     const Key wanted = key(std::move(name));
-    try {
-      read.ended.emplace(co_await reader_->read(wanted, request, deadline));
-    } catch (const std::runtime_error&) {
-      read.threw = true;
-    }
+    read.ended.emplace(co_await reader_->read(wanted, request, deadline));
   }
   void pass(int ms) { executor_.pass(milliseconds(ms)); }
 
@@ -114,7 +110,7 @@ TEST_F(ReaderCacheTest, AfterAnExpiryTheStoreIsAskedOnce) {
   EXPECT_EQ(metric_value("armazem_cache_lookups_total", "negative-hit"), 6U);
 }
 
-TEST_F(ReaderCacheTest, AMissFillsWithItsLease) {
+TEST_F(ReaderCacheTest, AMissFillsWithItsToken) {
   start();
   given({put("k", "v", 1)});
   EXPECT_EQ(read("k").source(), "store");
@@ -125,11 +121,10 @@ TEST_F(ReaderCacheTest, AMissFillsWithItsLease) {
   EXPECT_EQ(metric_value("armazem_cache_fills_total", "stored"), 1U);
 }
 
-TEST_F(ReaderCacheTest, AMissWithoutALeaseDoesNotFill) {
+TEST_F(ReaderCacheTest, AMissWithoutATokenDoesNotFill) {
   start();
   given({put("k", "v", 1)});
-  const Key wanted = key("k");
-  ASSERT_TRUE(cache_memory_.get(wanted, in_time()).take_ready().value().lease) << "another server's reader has it";
+  take_token(key("k"));  // Another server's reader has it.
   EXPECT_EQ(read("k").bytes(), "v");
   EXPECT_EQ(cache_.fills, 0U);
 }
@@ -141,7 +136,7 @@ TEST_F(ReaderCacheTest, ASlowReaderDoesNotBringAnOldRecordBack) {
   const Read& slow = read("k");
   given({put("k", "new", 2)});
   given_cached(put("k", "new", 2));
-  cache_memory_.evict(key("k"));  // nothing is left to compare with, but the lease is gone
+  cache_memory_.evict(key("k"));  // nothing is left to compare with, but the token is gone
   pass(50);
   EXPECT_EQ(slow.bytes(), "old") << "it began before the write";
   EXPECT_EQ(metric_value("armazem_cache_fills_total", "refused"), 1U);
@@ -149,77 +144,17 @@ TEST_F(ReaderCacheTest, ASlowReaderDoesNotBringAnOldRecordBack) {
   EXPECT_FALSE(cached("k").has_value());
 }
 
-TEST_F(ReaderCacheTest, ManyReadersOfAKeyShareOneReadOfTheStore) {
-  start();
-  given({put("k", "v", 1), put("other", "w", 2)});
-  faulty_.hold();
-  std::vector<const Read*> readers;
-  for (int i = 0; i < 10; ++i) readers.push_back(&read("k"));
-  const Read& other = read("other");
-  EXPECT_EQ(store_.gets, 2U);
-  faulty_.release();
-  executor_.run_ready();
-  for (const Read* one : readers) EXPECT_EQ(one->bytes(), "v");
-  EXPECT_EQ(other.bytes(), "w");
-  EXPECT_EQ(metric_value("armazem_reader_store_reads_total"), 2U);
-  EXPECT_EQ(metric_value("armazem_cache_fills_total", "stored"), 2U);
-  cache_memory_.evict(key("k"));
-  EXPECT_EQ(read("k").bytes(), "v") << "the next one reads for itself";
-  EXPECT_EQ(store_.gets, 3U);
-}
-
-// Otherwise the lease would be wasted, and no one could fill until it has run out.
-TEST_F(ReaderCacheTest, AFollowerThatHasALeaseReadsAndFills) {
-  start();
-  given({put("k", "v", 1)});
-  faulty_.hold();
-  const Read& first = read("k");
-  cache_memory_.evict(key("k"));  // and with it the first one's lease
-  const Read& second = read("k");
-  faulty_.release();
-  executor_.run_ready();
-  EXPECT_EQ(first.bytes(), "v");
-  EXPECT_EQ(second.bytes(), "v");
-  EXPECT_EQ(metric_value("armazem_cache_fills_total", "refused"), 1U);
-  EXPECT_EQ(metric_value("armazem_cache_fills_total", "stored"), 1U);
-  EXPECT_EQ(cached("k").value().value.bytes, "v");
-}
-
-TEST_F(ReaderCacheTest, AFollowerThatCannotReadHasTheAnswerThatItJoined) {
-  start();
-  given({put("k", "v", 1)});
-  store_.get_answers_at = time_.now() + milliseconds(50);
-  const Read& first = read("k");
-  cache_memory_.evict(key("k"));
-  const Read& second = read("k");
-  faulty_.fail_next(1, no_store);
-  pass(50);
-  EXPECT_EQ(first.bytes(), "v");
-  EXPECT_EQ(second.bytes(), "v");
-}
-
-TEST_F(ReaderCacheTest, FollowersShareAnErrorToo) {
-  start();
-  faulty_.hold();
-  const Read& first = read("k");
-  const Read& second = read("k");
-  faulty_.fail_next(1, no_store);
-  faulty_.release();
-  executor_.run_ready();
-  EXPECT_EQ(first.error(), ErrorCode::unavailable);
-  EXPECT_EQ(second.error(), ErrorCode::unavailable);
-}
-
 // Strong
 // ----------------------------------------------------------------------------------------------------------------
 
-TEST_F(ReaderCacheTest, AStrongReadJoinsNoOtherRead) {
+TEST_F(ReaderCacheTest, NoReadJoinsAnEarlierOne) {
   start();
   given({put("k", "old", 1)});
   store_.get_answers_at = time_.now() + milliseconds(50);
   const Read& earlier = read("k");
   given({put("k", "new", 2)});
   store_.get_answers_at.reset();
+  EXPECT_EQ(read("k").bytes(), "new");
   EXPECT_EQ(read("k", strong).bytes(), "new");
   EXPECT_TRUE(earlier.waits());
 }
@@ -233,7 +168,6 @@ TEST_F(ReaderCacheTest, AStrongReadReplacesAnOlderEntryBeforeItAnswers) {
   EXPECT_EQ(read.source(), "store");
   EXPECT_EQ(cached("k")->value.bytes, "new");
   ASSERT_EQ(cache_.told.size(), 1U);
-  EXPECT_EQ(cache_.told[0].mode, CacheWrite::Mode::replace_only);
   EXPECT_LE(cache_.told[0].since, time_.now()) << "since the store was asked";
 }
 
@@ -295,23 +229,8 @@ TEST_F(ReaderCacheTest, AKnownAbsenceIsOlderThanAnyWrite) {
   EXPECT_EQ(read("k", at_least(5)).bytes(), "v");
 }
 
-TEST_F(ReaderCacheTest, AJoinedReadThatIsTooOldIsMadeAgain) {
-  start();
-  given({put("k", "old", 1)});
-  store_.get_answers_at = time_.now() + milliseconds(50);
-  read("k");
-  given({put("k", "new", 5)});
-  store_.get_answers_at.reset();
-  const Read& session = read("k", at_least(5));
-  EXPECT_TRUE(session.waits()) << "it has joined";
-  EXPECT_EQ(store_.gets, 1U);
-  pass(50);
-  EXPECT_EQ(session.bytes(), "new");
-  EXPECT_EQ(store_.gets, 2U);
-}
-
 TEST_F(ReaderCacheTest, ASessionWaitsForAWriteThatIsOnItsWay) {
-  for (Cache* cache : {static_cast<Cache*>(&cache_), static_cast<Cache*>(nullptr)}) {
+  for (TrustedCache* cache : {&trusted_cache(), static_cast<TrustedCache*>(nullptr)}) {
     const std::string name = cache != nullptr ? "cached" : "bare";
     start({.writes_may_be_pending = true}, cache);
     const Read& session = read(name, at_least(5));
@@ -386,64 +305,22 @@ TEST_F(ReaderCacheTest, WithoutTheStoreCachedKeysAreServed) {
   EXPECT_EQ(cache_.fills, 0U);
 }
 
-TEST_F(ReaderCacheTest, WithoutTheStoreASlowCacheIsAskedAgain) {
-  start({.cache_timeout = milliseconds(100)});
-  given_cached(put("k", "v", 1));
-  faulty_.fail_next(100, no_store);
-  cache_.slow = true;
-  const Read& read = this->read("k");
-  cache_.slow = false;
-  pass(100);
-  EXPECT_EQ(read.bytes(), "v");
-  EXPECT_EQ(read.source(), "cache");
-}
-
-// The bound of reads at the store
-// ---------------------------------------------------------------------------------------
-
-TEST_F(ReaderCacheTest, MoreReadsThanTheStoreMayGetAreRefused) {
-  start({.store_reads_max = 2});
-  faulty_.hold();
-  read("a");
-  read("b", strong);
-  EXPECT_EQ(read("c").error(), ErrorCode::overloaded);
-  EXPECT_EQ(read("d", strong).error(), ErrorCode::overloaded);
-  EXPECT_TRUE(read("a").waits()) << "joins, and costs the store nothing";
-  EXPECT_EQ(metric_value("armazem_reader_refused_total"), 2U);
-  EXPECT_EQ(store_.gets, 2U);
-  faulty_.release();
-  executor_.run_ready();
-  EXPECT_EQ(read("c").bytes(), "(none)");
-}
-
-TEST_F(ReaderCacheTest, AStoreThatThrowsGivesItsPlaceBack) {
-  start({.store_reads_max = 1});
+TEST_F(ReaderCacheTest, AReadWaitsThroughAFailover) {
+  start({.failover_wait = milliseconds(9'000)});
   given({put("k", "v", 1)});
-  store_.before_get = [] { throw std::runtime_error("a defect"); };
-  EXPECT_TRUE(read("k").threw);
-  EXPECT_TRUE(read("k", strong).threw);
-  store_.before_get = {};
-  EXPECT_EQ(read("k", strong).bytes(), "v");
-}
-
-TEST_F(ReaderCacheTest, WhoHasJoinedAReadThatThrowsIsAnsweredAndTheKeyCanBeReadAgain) {
-  start();
-  given({put("k", "v", 1)});
-  store_.get_answers_at = time_.now() + milliseconds(50);
-  int gets = 0;
-  store_.after_get = [&] {
-    if (++gets == 1) throw std::runtime_error("a defect");
-  };
-  const Read& first = read("k");
-  const Read& joined = read("k");
-  pass(50);
-  EXPECT_TRUE(first.threw);
-  ASSERT_FALSE(joined.waits());
-  EXPECT_EQ(joined.error(), ErrorCode::internal);
-  store_.get_answers_at.reset();
-  const Read& again = read("k");
-  ASSERT_FALSE(again.waits());
-  EXPECT_EQ(again.bytes(), "v");
+  faulty_.fail_next(1'000, no_store);
+  const Read& too_early = read("k");
+  pass(5'000);
+  const Read& plain = read("k");
+  const Read& asking = read("k", strong);
+  pass(3'000);
+  EXPECT_TRUE(too_early.waits());
+  pass(1'000);
+  EXPECT_EQ(too_early.error(), ErrorCode::unavailable);
+  faulty_.fail_next(0, no_store);
+  pass(200);
+  EXPECT_EQ(plain.bytes(), "v");
+  EXPECT_EQ(asking.bytes(), "v");
 }
 
 }  // namespace

@@ -5,6 +5,8 @@
 #include <unordered_set>
 #include <utility>
 
+#include "service/failover_wait.h"
+
 namespace armazem {
 namespace {
 
@@ -65,10 +67,12 @@ Task<TransactionDone> Transactor::write(std::shared_ptr<Transaction> transaction
   const MonotonicClock::duration timeout = deadline.remaining(begun);
   const Deadline lock_deadline = Deadline::after(deadline.time(), lock_wait);
   const MonotonicTime end = Deadline::after(deadline.time(), large_extra_time()).time();
+  FailoverWait failover(time_, failover_wait_, deadline);
   // The store has answered, perhaps after the pause for a large transaction. So a further try gets its time again.
   for (;; deadline = Deadline::at(std::min(end, Deadline::after(time_.now(), timeout).time()))) {
     transaction->not_before = next_tick();
     const Result<Ending> ending = co_await group_commit_.submit(transaction, deadline, std::exchange(first_tried, {}));
+    if (co_await failover.wants_repeat(ending)) continue;
     if (!ending) co_return fail(ending.error());
     transaction->goes_last = false;  // Otherwise full batches could postpone it for ever.
     if (*ending == Ending::done) {
@@ -96,6 +100,17 @@ Task<TransactionDone> Transactor::write(std::shared_ptr<Transaction> transaction
 }
 
 Task<TransactionDone> Transactor::read(Transaction& transaction, std::size_t bytes_max, Deadline deadline) {
+  if (failover_wait_.count() > 0) return read_through_failover(transaction, bytes_max, deadline);
+  return read_once(transaction, bytes_max, deadline);
+}
+
+Task<TransactionDone> Transactor::read_through_failover(Transaction& transaction, std::size_t bytes_max,
+                                                        Deadline deadline) {
+  FailoverWait wait(time_, failover_wait_, deadline);
+  co_return co_await wait.repeat([&] { return read_once(transaction, bytes_max, deadline); });
+}
+
+Task<TransactionDone> Transactor::read_once(Transaction& transaction, std::size_t bytes_max, Deadline deadline) {
   const PendingRead pending{store_, transaction, bytes_max, deadline};
   transaction.seed = 0;
   if (transaction.is_large) return pending.run_in_store();

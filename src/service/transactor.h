@@ -1,6 +1,6 @@
 // Runs transactions (core/transaction.h): in the store's write step, or on a snapshot if they only read.
 //
-// They never enter the queue and never read the cache. So they fail without effect while the store is down.
+// They never enter the queue and never read the cache. So they fail without effect if the store stays down.
 //
 // Thread rule: any thread; stateless.
 #pragma once
@@ -14,9 +14,10 @@ namespace armazem {
 
 class Transactor {
  public:
-  // All must outlive the transactor.
-  Transactor(Store& store, GroupCommit& group_commit, HybridClock& clock, const TimeSource& time) noexcept
-      : store_(store), group_commit_(group_commit), clock_(clock), time_(time) {}
+  // All must outlive the transactor. Its calls wait `failover_wait` for a store that is unavailable.
+  Transactor(Store& store, GroupCommit& group_commit, HybridClock& clock, const TimeSource& time,
+             std::chrono::milliseconds failover_wait = {}) noexcept
+      : store_(store), group_commit_(group_commit), clock_(clock), time_(time), failover_wait_(failover_wait) {}
 
   enum class Done : std::uint8_t {
     yes,  // the transaction has its answer, and what it committed is durable unless it has taken a ticket
@@ -47,10 +48,14 @@ class Transactor {
   [[nodiscard]] std::chrono::milliseconds large_extra_time() const noexcept { return group_commit_.large_extra_time(); }
 
  private:
+  Task<Result<Done>> read_once(Transaction& transaction, std::size_t bytes_max, Deadline deadline);
+  Task<Result<Done>> read_through_failover(Transaction& transaction, std::size_t bytes_max, Deadline deadline);
+
   Store& store_;
   GroupCommit& group_commit_;
   HybridClock& clock_;
   const TimeSource& time_;
+  const std::chrono::milliseconds failover_wait_;
 };
 
 }  // namespace armazem

@@ -6,6 +6,7 @@
 
 #include "core/key.h"
 #include "core/limits.h"
+#include "service/failover_wait.h"
 
 namespace armazem {
 namespace {
@@ -78,13 +79,15 @@ Task<WriteResult> Writer::write(WriteRequest request) {
     co_return WriteResult{version,
                           fail(ErrorCode::invalid_argument, "the value has already expired; nothing was changed")};
   }
-  DecisionWait wait{time_.now() + options_.queue_wait};  // the client's: one for all stamps
-  if (request.wait) wait = {time_.now() + *request.wait, true};
-  if (request.respond_async) wait = {MonotonicTime::min()};
+  // It is the client's wait, so there is one for all stamps.
+  DecisionWait wait{.until = time_.now() + options_.queue_wait, .may_stay_queued = request.accepts_queued()};
+  if (request.wait) wait.until = time_.now() + *request.wait;
+  if (request.respond_async) wait.until = MonotonicTime::min();
   const Deadline retry_until = Deadline::after(time_.now(), 2 * options_.store_timeout);
   for (bool overtaken = false;; overtaken = true) {
     Mutation mutation{request.kind, request.key, request.value, version, request.condition, request.expires_at_ms};
     mutation.client = request.client;
+    mutation.keeps_receipt = request.op.has_value();
     const Attempt attempt = co_await send(std::move(mutation), request, wait, overtaken);
     const bool applied = !attempt.accepted && attempt.outcome && attempt.outcome->verdict == Verdict::applied;
     const Version answered = applied ? attempt.outcome->version : version;
@@ -165,13 +168,21 @@ Task<Result<Outcome>> Writer::wait_for_lock(const Mutation& mutation, Deadline u
   }
 }
 
+Task<Result<Outcome>> Writer::submit_through_failover(const Mutation& mutation, Deadline until) {
+  FailoverWait wait(time_, options_.failover_wait, until);
+  Result<Outcome> outcome = co_await store_.submit(mutation, until);
+  while (co_await wait.wants_repeat(outcome)) outcome = co_await store_.submit(mutation, until);
+  if (is_locked(outcome)) outcome = co_await wait_for_lock(mutation, until);
+  co_return outcome;
+}
+
 // `overtaken`: the store has proved that newer writes came first, so the mutation now goes to the store directly.
 Task<Writer::Attempt> Writer::send(Mutation mutation, const WriteRequest& request, DecisionWait wait, bool overtaken) {
   const bool conditional = mutation.condition.kind != Condition::Kind::none;
   const bool too_large = mutation.value.bytes.size() > limits::queued_value_bytes_max;
   const bool ahead = is_ahead(mutation.key) || !clock_.orders_writes();
   // An overtaken write already has a version above the record's.
-  const bool by_queue = queue_ != nullptr && !conditional && !too_large && (!ahead || overtaken);
+  const bool by_queue = queue_ != nullptr && !conditional && !too_large && (overtaken ? wait.may_stay_queued : !ahead);
   if (!by_queue || overtaken) {
     // The client waits, and no copy in the queue can win: so the store may stamp it above the record.
     mutation.may_restamp = true;
@@ -179,10 +190,9 @@ Task<Writer::Attempt> Writer::send(Mutation mutation, const WriteRequest& reques
     mutation.abandoned = abandoned;
     // With the queue as an alternative, it waits no longer than for a worker, but long enough for a fast store.
     const MonotonicTime soon = time_.now() + options_.store_slow_after;
-    const Deadline until = by_queue ? Deadline::at(std::max(wait.until, soon)) : direct_deadline(request);
-    const DeadlineKind kind = by_queue ? DeadlineKind::firm : DeadlineKind::soft;
-    Result<Outcome> outcome = co_await store_.submit(mutation, until, kind);
-    if (is_locked(outcome) && !by_queue) outcome = co_await wait_for_lock(mutation, until);
+    auto submitting = by_queue ? store_.submit(mutation, Deadline::at(std::max(wait.until, soon)), DeadlineKind::firm)
+                               : submit_through_failover(mutation, direct_deadline(request));
+    Result<Outcome> outcome = co_await std::move(submitting);
     if (is_locked(outcome)) outcome = fail(key_locked());
     // The store may still have this copy. It must not replace what others write from now on.
     if (!outcome) abandoned->store(true);
@@ -226,40 +236,42 @@ bool Writer::skips_queue() {
          store_tried_at_.compare_exchange_strong(next, after.time_since_epoch().count(), std::memory_order_relaxed);
 }
 
-// By the queue or, while it does not respond, by the store. When a failover keeps both away, they are tried in turn
-// until the client has waited long enough, because one of them is usually back within seconds.
+// By the queue or, while no worker decides it, by the store. Through a failover they are tried in turn, until the client
+// has waited long enough.
 Task<Writer::Attempt> Writer::send_by_queue(const Mutation& mutation, const WriteRequest& request, DecisionWait wait) {
   using Status = QueuedWrite::Status;
-  const auto usual_wait = std::max(options_.queue_wait, options_.failover_wait);
-  const MonotonicTime give_up = time_.now() + (request.wait ? *request.wait : usual_wait);
+  const MonotonicTime give_up = time_.now() + (request.wait ? *request.wait : options_.failover_wait);
   std::optional<MonotonicTime> store_end;  // The store has its time, even if the queue has taken long.
   bool maybe_queued = false;
+  bool is_queued = false;
   std::optional<Error> error;
-  for (bool both_away = true;;) {
-    const QueuedWrite queued = co_await queue_->submit(mutation, wait);
-    const bool waits_for_lock = queued.status == Status::decided && queued.outcome.verdict == Verdict::locked;
-    if (queued.status == Status::confirmed || waits_for_lock) co_return Attempt{.accepted = true};
-    if (queued.status == Status::decided) co_return Attempt{.may_be_queued = true, .outcome = queued.outcome};
-    const bool durable = queued.status == Status::reply_lost;  // so it can be answered with 202 at any time
-    maybe_queued = maybe_queued || queued.status != Status::not_queued;
-    if (!both_away && !durable) break;
+  for (bool tries_again = true;; wait.no_alternative = true) {
+    if (!is_queued && (wait.may_stay_queued || (tries_again && !store_is_away()))) {
+      const QueuedWrite queued = co_await queue_->submit(mutation, wait);
+      if (queued.status == Status::decided && queued.outcome.verdict != Verdict::locked) {
+        co_return Attempt{.may_be_queued = true, .outcome = queued.outcome};
+      }
+      maybe_queued = maybe_queued || queued.status != Status::not_queued;
+      is_queued = queued.status != Status::not_queued && queued.status != Status::maybe;
+    }
+    const bool is_acceptable = is_queued && wait.may_stay_queued;
+    if (is_acceptable && (!tries_again || time_.now() >= wait.until)) co_return Attempt{.accepted = true};
+    if (!tries_again) break;
     const MonotonicTime try_end = direct_deadline(request).time();
     if (!store_end) store_end = std::max(try_end, give_up);
-    const Deadline until = Deadline::at(durable ? wait.until : std::min(try_end, *store_end));
+    const Deadline until = Deadline::at(is_acceptable ? wait.until : std::min(try_end, *store_end));
     Result<Outcome> direct = co_await store_.submit(mutation, until, DeadlineKind::firm);
     if (is_locked(direct)) direct = fail(key_locked());
     const bool has_other_copy = maybe_queued || (error && !error->retryable());
     if (direct) co_return Attempt{.may_be_queued = has_other_copy, .outcome = std::move(direct)};
-    if (durable) co_return Attempt{.accepted = true};
     if (!error || error->retryable()) error = direct.error();
     const MonotonicTime next = time_.now() + pause_before_retry(mutation);
-    both_away = may_be_failover(direct.error()) && next < give_up && !queue_->stops();
-    if (both_away && wait.no_alternative) co_await sleep_until(next);
-    wait.no_alternative = true;
+    tries_again = may_be_failover(direct.error()) && next < (is_acceptable ? wait.until : give_up) && !queue_->stops();
+    if (tries_again && (wait.no_alternative || is_queued)) co_await sleep_until(next);
   }
   if (!maybe_queued) co_return Attempt{.outcome = fail(std::move(*error))};
-  const std::string why = "the queue did not confirm the write, and the store could not be asked: " + error->message;
-  co_return Attempt{.may_be_queued = true, .outcome = fail(ErrorCode::outcome_unknown, why)};
+  const std::string why = "the store did not apply the write in time, and the queue may deliver it later: ";
+  co_return Attempt{.may_be_queued = true, .outcome = fail(ErrorCode::outcome_unknown, why + error->message)};
 }
 
 Deadline Writer::direct_deadline(const WriteRequest& request) const {

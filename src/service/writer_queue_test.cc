@@ -104,8 +104,10 @@ TEST_F(WriterQueueTest, ALargeValueGoesDirectlyToTheStore) {
   const std::string largest(limits::queued_value_bytes_max, 'x');
   EXPECT_EQ(write(put_request("k", largest + 'x')).answer().kind, Kind::created);
   EXPECT_TRUE(deliveries().empty());
-  faulty_.fail_next(100, store_down);
-  EXPECT_EQ(write(put_request("k", largest + 'x')).error().code, ErrorCode::unavailable);
+  faulty_.fail_next(1'000, store_down);
+  const Write& refused = write(put_request("k", largest + 'x'));
+  pass(9'000);
+  EXPECT_EQ(refused.error().code, ErrorCode::unavailable);
   EXPECT_TRUE(deliveries().empty());
   const Write& queued = write(async(put_request("k", largest)));
   EXPECT_EQ(queued.answer().kind, Kind::accepted);
@@ -159,7 +161,7 @@ TEST_F(WriterQueueTest, OneRetryIsEnoughHoweverManyWriteTheKey) {
 
 TEST_F(WriterQueueTest, ASupersededWriteIsQueuedAgainWhenTheStoreIsAway) {
   given({put("k", "of another", 400)});
-  const Write& write = this->write(put_request("k", "mine"));
+  const Write& write = this->write(waiting(put_request("k", "mine"), 5));
   const Delivery first = delivery();
   faulty_.fail_next(1, store_down);
   EXPECT_EQ(apply(first).verdict, Verdict::superseded);
@@ -172,7 +174,7 @@ TEST_F(WriterQueueTest, ASupersededWriteIsQueuedAgainWhenTheStoreIsAway) {
 // The connection is lost during the COMMIT, as when PostgreSQL's primary is lost.
 TEST_F(WriterQueueTest, ASupersededWriteIsQueuedAgainWhenTheStoreLosesItsAnswer) {
   given({put("k", "of another", 400)});
-  const Write& write = this->write(put_request("k", "mine"));
+  const Write& write = this->write(waiting(put_request("k", "mine"), 5));
   const Delivery first = delivery();
   faulty_.lose_answers(1);
   EXPECT_EQ(apply(first).verdict, Verdict::superseded);
@@ -185,7 +187,7 @@ TEST_F(WriterQueueTest, ASupersededWriteIsQueuedAgainWhenTheStoreLosesItsAnswer)
 // The store still has the write when its client gets a 202 and writes again.
 TEST_F(WriterQueueTest, AnOvertakenWriteThatTheStoreHoldsDoesNotReplaceNewerOnes) {
   given({put("k", "of another", 400)});
-  const Write& write = this->write(put_request("k", "old"));
+  const Write& write = this->write(waiting(put_request("k", "old"), 5));
   const Delivery first = delivery();
   faulty_.hold();
   EXPECT_EQ(apply(first).verdict, Verdict::superseded);
@@ -294,7 +296,7 @@ TEST_F(WriterQueueTest, AKeyIsQueuedAgainWhenTheClockHasPassedItsVersion) {
 
 TEST_F(WriterQueueTest, AKeyThatIsFarAheadIsQueuedWithItsNewVersionWhenTheStoreIsAway) {
   given({put("k", "from a fast clock", 5'000'000)});
-  const Write& write = this->write(put_request("k", "mine"));
+  const Write& write = this->write(waiting(put_request("k", "mine"), 5));
   const Delivery first = delivery();
   faulty_.fail_next(1, store_down);
   EXPECT_EQ(apply(first).verdict, Verdict::superseded);
@@ -313,9 +315,9 @@ TEST_F(WriterQueueTest, AKeyThatSharesItsSlotWithOneFarAheadIsQueuedWhileTheStor
     if (key_hash(name) % 256 == key_hash("k") % 256) neighbour = name;
   }
   faulty_.fail_next(100, store_down);
-  const Write& other = write(put_request("other", "v"));
+  const Write& other = write(waiting(put_request("other", "v"), 5));
   EXPECT_TRUE(other.waits());
-  const Write& write = this->write(put_request(neighbour, "v"));
+  const Write& write = this->write(waiting(put_request(neighbour, "v"), 5));
   EXPECT_TRUE(write.waits()) << write.error().message;
   pass(5'000);
   EXPECT_EQ(other.answer().kind, Kind::accepted);
@@ -333,13 +335,32 @@ TEST_F(WriterQueueTest, AWriteThatNoHistoryReachesBackToIsUnknownOnceAndThenDire
 // ---------------------------------------------------------------------------------------------------
 
 TEST_F(WriterQueueTest, WhatIsDurableButNotDecidedIsAccepted) {
+  faulty_.fail_next(1'000, store_down);
   const Write& write = this->write(waiting(put_request("k", "v"), 2));
-  pass(1'999);
+  pass(1'500);
   EXPECT_TRUE(write.waits());
-  pass(1);
+  pass(500);
   EXPECT_EQ(write.answer().kind, Kind::accepted);
   EXPECT_EQ(write.ended->operation, delivery().mutations.front().version);
-  EXPECT_EQ(store_.applies, 0U);
+  EXPECT_FALSE(stored("k").has_value());
+}
+
+TEST_F(WriterQueueTest, WithoutWorkersAPlainWriteIsAppliedBeforeItsAnswer) {
+  const Write& first = write(put_request("k", "first"));
+  for (int i = 0; i < 15; ++i) pass(100);
+  EXPECT_EQ(first.answer().kind, Kind::created);
+  EXPECT_EQ(stored_bytes("k"), "first");
+  EXPECT_EQ(write(put_request("k", "second")).answer().kind, Kind::replaced) << "the next one does not wait";
+  for (const Delivery& late : deliveries()) apply(late);
+  EXPECT_EQ(stored_bytes("k"), "second");
+}
+
+TEST_F(WriterQueueTest, APlainWriteThatOnlyTheQueueHasIsNoSuccess) {
+  faulty_.fail_next(1'000, store_down);
+  const Write& write = this->write(put_request("k", "v"));
+  for (int i = 0; i < 100; ++i) pass(100);
+  EXPECT_EQ(write.error().code, ErrorCode::outcome_unknown);
+  EXPECT_EQ(write.ended->operation, delivery().mutations.front().version);
 }
 
 TEST_F(WriterQueueTest, RespondAsyncDoesNotWaitForTheDecision) {
@@ -356,13 +377,13 @@ TEST_F(WriterQueueTest, RespondAsyncDoesNotWaitForTheDecision) {
 // 'Prefer: wait=2' is the client's, however often the write is stamped again.
 TEST_F(WriterQueueTest, TheWaitIsOneForAllStamps) {
   const Write& write = this->write(waiting(put_request("k", "v"), 2));
-  pass(1'500);
-  faulty_.fail_next(1, store_down);
-  answer(delivery(), {Verdict::superseded, {}, {}, version(1'900, 9), false});
+  pass(900);
+  faulty_.fail_next(1'000, store_down);
+  answer(delivery(), {Verdict::superseded, {}, {}, version(1'300, 9), false});
+  pass(500);
   const Delivery second = delivery();
-  pass(499);
   EXPECT_TRUE(write.waits());
-  pass(1);
+  pass(600);
   EXPECT_EQ(write.answer().kind, Kind::accepted);
   EXPECT_EQ(write.ended->operation, second.mutations.front().version);
 }
@@ -416,10 +437,10 @@ TEST_F(WriterQueueTest, MaybeInTheQueueAndNotInTheStoreIsUnknown) {
 TEST_F(WriterQueueTest, OneLateConfirmRefusesNoWriteThatTheStoreCannotTake) {
   broker_.hold_confirms();
   faulty_.fail_next(100, store_down);
-  const Write& late = write(put_request("k", "1"));
-  const Write& gathering = write(put_request("k", "2"));
+  const Write& late = write(waiting(put_request("k", "1"), 5));
+  const Write& gathering = write(waiting(put_request("k", "2"), 5));
   pass(2'000);
-  const Write& next = write(put_request("k", "3"));
+  const Write& next = write(waiting(put_request("k", "3"), 5));
   for (const Write* one : {&late, &gathering, &next}) EXPECT_TRUE(one->waits());
   broker_.release_confirms();
   executor_.run_ready();
@@ -451,7 +472,9 @@ TEST_F(WriterQueueTest, AFailoverOfBothTiersRefusesNoWrite) {
       broker_.refuse_publishes(0, no_queue);
       pass(600);
       apply(delivery());
-      EXPECT_EQ(write.answer().kind, Kind::accepted) << "its time to wait for a worker is over";
+      faulty_.fail_next(0, store_down);
+      pass(200);
+      EXPECT_EQ(write.answer().kind, Kind::created);
     } else {
       faulty_.fail_next(0, store_down);
       pass(200);
@@ -464,11 +487,11 @@ TEST_F(WriterQueueTest, AFailoverOfBothTiersRefusesNoWrite) {
 
 TEST_F(WriterQueueTest, ASlowQueueIsBetterThanNoStore) {
   broker_.hold_confirms();
-  this->write(put_request("first", "v"));
+  this->write(waiting(put_request("first", "v"), 5));
   pass(301);
-  this->write(put_request("probe", "v"));
+  this->write(waiting(put_request("probe", "v"), 5));
   faulty_.fail_next(1, store_down);
-  const Write& write = this->write(put_request("k", "v"));
+  const Write& write = this->write(waiting(put_request("k", "v"), 5));
   EXPECT_TRUE(write.waits());
   broker_.release_confirms();
   executor_.run_ready();
@@ -487,12 +510,14 @@ TEST_F(WriterQueueTest, AWriteWhoseReplyIsLostIsDecidedDirectly) {
   EXPECT_TRUE(write.answer().replayed) << "the worker had applied it";
 }
 
-TEST_F(WriterQueueTest, AWriteWhoseReplyIsLostIsAcceptedWhenTheStoreCannotSay) {
+TEST_F(WriterQueueTest, AWriteWhoseReplyIsLostWaitsUntilTheStoreCanSay) {
   const Write& write = this->write(put_request("k", "v"));
   faulty_.fail_next(1, store_down);
   lose_reply_addresses();
-  EXPECT_EQ(write.answer().kind, Kind::accepted) << "it is durable in the queue";
-  EXPECT_EQ(apply(delivery()).verdict, Verdict::applied);
+  EXPECT_TRUE(write.waits()) << "it is durable in the queue, but not applied";
+  pass(200);
+  EXPECT_EQ(write.answer().kind, Kind::created);
+  EXPECT_TRUE(apply(delivery()).replayed);
 }
 
 TEST_F(WriterQueueTest, AWriteWhoseReplyIsLostWaitsForTheStoreNoLongerThanForAWorker) {
@@ -550,12 +575,12 @@ TEST_F(WriterQueueTest, AConditionalWriteWaitsForALockedKey) {
 
 TEST_F(WriterQueueTest, AnOvertakenWriteOfALockedKeyIsQueuedAgain) {
   given({put("k", "of another", 400)});
-  const Write& write = this->write(put_request("k", "mine"));
+  const Write& write = this->write(waiting(put_request("k", "mine"), 5));
   const Delivery first = delivery();
   EXPECT_EQ(apply(first).verdict, Verdict::superseded);
   EXPECT_EQ(write.answer().kind, Kind::replaced);
   given({put("k", "of another", 90'000)});
-  const Write& again = this->write(put_request("k", "mine again"));
+  const Write& again = this->write(waiting(put_request("k", "mine again"), 5));
   const Delivery second = delivery();
   store_.locked_key = "k";
   EXPECT_EQ(apply(second).verdict, Verdict::superseded);
@@ -564,11 +589,18 @@ TEST_F(WriterQueueTest, AnOvertakenWriteOfALockedKeyIsQueuedAgain) {
   EXPECT_EQ(again.answer().kind, Kind::replaced);
 }
 
-TEST_F(WriterQueueTest, AConditionalWriteFailsWithTheStore) {
-  faulty_.fail_next(1, store_down);
+TEST_F(WriterQueueTest, AConditionalWriteWaitsThroughAFailover) {
   WriteRequest request = put_request("k", "v");
   request.condition = {Condition::Kind::if_absent, {}};
-  EXPECT_EQ(write(std::move(request)).error().code, ErrorCode::unavailable);
+  faulty_.fail_next(1'000, store_down);
+  const Write& too_early = write(request);
+  pass(8'000);
+  const Write& in_time = write(request);
+  pass(1'000);
+  EXPECT_EQ(too_early.error().code, ErrorCode::unavailable);
+  faulty_.fail_next(0, store_down);
+  pass(1'000);
+  EXPECT_EQ(in_time.answer().kind, Kind::created);
 }
 
 // Only while the store is slow
@@ -666,8 +698,11 @@ TEST_F(WriterFailoverWaitTest, AWriteOutlastsAFrozenStoreAndTheElectionOfTheQueu
   pass(12'000);
   EXPECT_TRUE(write.waits());
   broker_.refuse_publishes(0, no_queue);
-  pass(5'000);
-  EXPECT_EQ(write.answer().kind, Kind::accepted);
+  pass(600);
+  apply(delivery());
+  faulty_.fail_next(0, store_down);
+  pass(200);
+  EXPECT_EQ(write.answer().kind, Kind::created);
 }
 
 TEST_F(WriterFailoverWaitTest, ItIsRefusedAfterThatTime) {

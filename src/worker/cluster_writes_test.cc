@@ -28,7 +28,7 @@ class ClusterWritesTest : public ClusterTest {
   TestServer& add_server(std::int64_t clock_ahead_ms) {
     const std::uint64_t first_op = 1'000'000 * (servers_.size() + 1);
     return *servers_.emplace_back(
-        std::make_unique<TestServer>(store_, &cache_, broker_, executor_, time_, clock_ahead_ms, first_op));
+        std::make_unique<TestServer>(store_, &trusted_cache(), broker_, executor_, time_, clock_ahead_ms, first_op));
   }
   WriteResult write(TestServer& server, WriteRequest request) {
     return executor_.run(server.writer.write(std::move(request)));
@@ -44,7 +44,7 @@ class ClusterWritesTest : public ClusterTest {
   MemoryQueue broker_{{.partitions = 2}, time_};
   std::vector<std::unique_ptr<TestServer>> servers_;
   std::unique_ptr<QueueConsumer> consumer_ = broker_.connect_consumer();
-  Applier applier_{store_, &cache_, time_};
+  Applier applier_{store_, &trusted_cache(), time_};
   Worker worker_{*consumer_, applier_, store_, time_, {}};
   TaskScope scope_{executor_};
   TaskScope ticks_{executor_};
@@ -78,7 +78,7 @@ TEST_F(ClusterWritesTest, TheCopyOfAnOlderWriteDoesNotComeBackOverANewerOne) {
   broker_.release_deliveries();
   ASSERT_TRUE(executor_.run_until([] { return metric_value("armazem_worker_mutations_total", "replayed") == 1; }));
   EXPECT_EQ(stored_bytes("k"), "(none)");
-  EXPECT_TRUE(cached("k")->tombstone);
+  EXPECT_FALSE(cached("k").has_value());
 }
 
 TEST_F(ClusterWritesTest, ServersFiveSecondsApartTakeTurns) {
@@ -91,8 +91,6 @@ TEST_F(ClusterWritesTest, ServersFiveSecondsApartTakeTurns) {
     EXPECT_EQ(written.answer->kind, i == 0 ? Kind::created : Kind::replaced);
     EXPECT_EQ(stored_bytes("k"), std::to_string(i));
     EXPECT_EQ(stored("k")->version, written.answer->version);
-    EXPECT_EQ(cached("k")->version, written.answer->version);
-    EXPECT_EQ(cached("k")->value.bytes, std::to_string(i));
   }
 }
 

@@ -135,7 +135,7 @@ class WorkerTest : public ClusterTest {
   MemoryQueue broker_{{}, time_};
   Replies replies_;
   std::unique_ptr<QueuePublisher> publisher_ = broker_.connect_publisher(replies_);
-  Applier applier_{store_, &cache_, time_};
+  Applier applier_{store_, &trusted_cache(), time_};
   Order order_;
   TaskScope scope_{executor_};
   TaskScope ticks_{executor_};
@@ -149,6 +149,7 @@ class WorkerTest : public ClusterTest {
 // -------------------------------------------------------------------------------------------------------
 
 TEST_F(WorkerTest, StoreThenCacheThenReplyThenAcknowledge) {
+  given_cached(put("k", "old", 0, 1));
   start();
   publish({fresh_put("k", "v")});
   EXPECT_EQ(order_, (Order{"store", "cache", "reply", "ack"}));

@@ -112,7 +112,7 @@ class FakeRedis {
       if (auto said = answer_(command)) return *said;
     }
     if (command[0] == "PING") return "+PONG\r\n";
-    if (command[0] == "AUTH" || command[0] == "ASKING") return "+OK\r\n";
+    if (command[0] == "AUTH") return "+OK\r\n";
     if (command[0] == "CLUSTER") return bulk(nodes());
     if (command[0] == "GET") return "$-1\r\n";
     return ":1\r\n";

@@ -19,6 +19,7 @@ namespace {
 struct StoredMessage {
   std::string body;
   std::string reply_to;
+  bool keeps_receipts = false;
   std::size_t deliveries = 0;
 };
 
@@ -112,7 +113,7 @@ class MemoryQueue::Publisher final : public QueuePublisher {
       Wakeups woken;
       const MutexLock lock(broker_.mutex);
       if (auto refused = refusal(call)) co_return fail(std::move(*refused));
-      broker_.ready.push_back({std::move(body), address_});
+      broker_.ready.push_back({std::move(body), address_, std::ranges::any_of(mutations, &Mutation::keeps_receipt)});
       broker_.deliver(woken);
       if (use_up_one(broker_.lost_confirms)) co_return fail(unknown_outcome("the confirm was lost"));
       if (!broker_.confirms_held) co_return Result<void>();
@@ -238,7 +239,7 @@ class MemoryQueue::Consumer final : public QueueConsumer {
       return Task<Result<void>>(fail(ErrorCode::deadline_exceeded, "too late to put back"));
     }
     if (use_up_one(broker_.refusals)) return Task<Result<void>>(fail(broker_.refusal));
-    broker_.ready.push_back({encode_message(mutations), ""});
+    broker_.ready.push_back({encode_message(mutations), "", std::ranges::any_of(mutations, &Mutation::keeps_receipt)});
     broker_.deliver(woken);
     return Task<Result<void>>(Result<void>());
   }
@@ -319,6 +320,7 @@ class MemoryQueue::Consumer final : public QueueConsumer {
       mutations += decoded->size();
       bytes += next.body.size();
       if (!taken.empty() && (mutations > call.mutations_max || bytes > call.bytes_max)) break;
+      for (Mutation& mutation : *decoded) mutation.keeps_receipt = next.keeps_receipts;
       const bool again = next.deliveries++ > 0;
       taken.push_back({++broker_.deliveries, std::move(*decoded), next.reply_to, again});
       unacknowledged_.emplace(taken.back().id, std::move(next));

@@ -133,7 +133,7 @@ void RedisCluster::write_configuration(std::size_t i) const {
           "logfile log\ndir "
        << folder << "\nuser armazem on >" << password
        << " resetchannels ~armazem:* -@all +get +getrange +set +del +eval +evalsha +ping +auth "
-       << (options_.clustered ? "+cluster|nodes +asking\n" : "+info\n");
+       << (options_.clustered ? "+cluster|nodes\n" : "+info\n");
   for (const std::string& line : options_.more_lines) file << line << "\n";
 }
 

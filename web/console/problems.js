@@ -5,17 +5,17 @@ import { t } from './words.js';
 
 // Of a tier without any process that responds: the sentence, and what happens without it.
 const WITHOUT_TIER = {
-  cache: ['The cache does not respond', 'Reads go to the store and take longer.'],
+  cache: ['The cache is off', 'Reads go to the store and take longer.'],
   queue: ['The queue does not respond', 'Writes go directly to the store.'],
-  workers: ['No worker responds', 'Writes wait in the queue, and clients get 202. No write is lost.'],
-  store: ['The store does not respond', 'Only cached keys can be read.'],
+  workers: ['No worker responds', 'Writes go directly to the store. Queued writes wait, and none is lost.'],
+  store: ['The store does not respond', 'Requests wait for it, and then fail.'],
 };
 
 // Of one process.
 const WITHOUT_PROCESS = {
   proxy: 'The other proxies take its connections.',
   api: 'The proxy sends its requests to the others.',
-  cache: 'Its keys are read from the store until a replica takes over.',
+  cache: 'If it is a primary, the cache is off until a replica takes over.',
   queue: 'The other nodes have its messages.',
   workers: 'The other workers apply its writes. No write is lost.',
   store: 'The other nodes have its data.',

@@ -39,20 +39,20 @@ export const PORTUGUESE = {
   'The redundancy of the store is unknown': 'A redundância da base de dados é desconhecida',
   'The redundancy of the queue is unknown': 'A redundância da fila é desconhecida',
   'A check has had no answer for 30 seconds.': 'Uma verificação está sem resposta há 30 segundos.',
-  'The cache does not respond': 'A cache não responde',
+  'The cache is off': 'A cache está desligada',
   'Reads go to the store and take longer.': 'As leituras vão à base de dados e demoram mais.',
   'The queue does not respond': 'A fila não responde',
   'Writes go directly to the store.': 'As escritas vão diretamente para a base de dados.',
   'No worker responds': 'Nenhum worker responde',
-  'Writes wait in the queue, and clients get 202. No write is lost.':
-    'As escritas esperam na fila, e os clientes recebem 202. Nenhuma se perde.',
+  'Writes go directly to the store. Queued writes wait, and none is lost.':
+    'As escritas vão diretamente para a base de dados. As que estão na fila esperam, e nenhuma se perde.',
   'The store does not respond': 'A base de dados não responde',
-  'Only cached keys can be read.': 'Só é possível ler as chaves em cache.',
+  'Requests wait for it, and then fail.': 'Os pedidos esperam por ela, e depois falham.',
   '{name} has not responded since {time}': '{name} não responde desde as {time}',
   'The other proxies take its connections.': 'Os outros proxies recebem as suas ligações.',
   'The proxy sends its requests to the others.': 'O proxy envia os seus pedidos aos outros.',
-  'Its keys are read from the store until a replica takes over.':
-    'As suas chaves são lidas da base de dados até uma réplica o substituir.',
+  'If it is a primary, the cache is off until a replica takes over.':
+    'Se for um primário, a cache fica desligada até uma réplica o substituir.',
   'The other nodes have its messages.': 'Os outros nós têm as suas mensagens.',
   'The other workers apply its writes. No write is lost.':
     'Os outros workers aplicam as suas escritas. Nenhuma se perde.',

@@ -117,7 +117,7 @@ Task<Result<BatchResult>> MemoryStore::write(Batch batch, ApplyGuard guard, Dead
     store_page(page, now_ms);
   });
   feed_.deliver(events_);
-  step.return_records(result);
+  step.name_used_keys(result);
   return Task<Result<BatchResult>>(std::move(result));
 }
 
@@ -186,7 +186,10 @@ ScanPage MemoryStore::scan_page(const ScanRequest& request) const {
     const Record& record = at->second.record;
     if (page.entries.size() == request.limit || bytes >= request.bytes_max) return page;
     page.next_after = text;
-    if (!record.live_at(request.now_ms)) continue;
+    if (!record.live_at(request.now_ms)) {
+      page.passed.push_back(*Key::parse(text));
+      continue;
+    }
     page.entries.push_back({*Key::parse(text), record, record.value.bytes.size()});
     if (request.keys_only && record.value.form != ValueForm::paged) page.entries.back().record.value.bytes.clear();
     bytes += text.size() + page.entries.back().record.value.bytes.size();

@@ -30,7 +30,10 @@ Result<ScanPage> decode_scan_page(const PgResult& rows, std::size_t rows_max) {
     Result<Key> name = Key::parse(std::string(rows.bytes(row, RecordColumn::key)));
     if (!name) return fail(ErrorCode::data_damaged, "stored row: wrong key");
     page.next_after = name->text();
-    if (!rows.boolean(row, ScanColumn::is_live)) continue;
+    if (!rows.boolean(row, ScanColumn::is_live)) {
+      page.passed.push_back(std::move(*name));
+      continue;
+    }
     Result<Record> record = decode_record(rows, row);
     if (!record) return fail(std::move(record.error()));
     page.entries.push_back({std::move(*name), std::move(*record), rows.integer(row, ScanColumn::value_bytes)});

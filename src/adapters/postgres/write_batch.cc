@@ -431,7 +431,7 @@ class PostgresStore::BatchWriter {
     if (skips_locked_) {
       for (const Slot& slot : step_->slots()) store_.locked_keys_.note(*slot.key, slot.state == Slot::State::locked);
     }
-    step_->return_records(result_);
+    step_->name_used_keys(result_);
     some_committed_ = true;
     if (!batch_.transactions.empty()) allow_settling();
     return NextStep::done;

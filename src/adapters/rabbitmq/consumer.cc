@@ -95,7 +95,7 @@ class RabbitConsumer final : public QueueConsumer {
 
   Task<Result<void>> put_back(std::span<const Mutation> mutations, Deadline deadline) override {
     const std::size_t partition = partition_of(mutations.front().key.text(), options_.partitions);
-    return out_.send({options_.partition_queue(partition), encode_message(mutations)}, deadline);
+    return out_.send(message_of(options_.partition_queue(partition), mutations), deadline);
   }
 
   [[nodiscard]] bool holds(std::uint64_t id) const override {
@@ -373,6 +373,9 @@ class RabbitConsumer final : public QueueConsumer {
     if (auto mutations = decode_message(body)) {
       const bool has_address = (message->properties._flags & AMQP_BASIC_REPLY_TO_FLAG) != 0;
       std::string reply_to(has_address ? as_text(message->properties.reply_to) : "");
+      const bool has_type = (message->properties._flags & AMQP_BASIC_TYPE_FLAG) != 0;
+      const bool keeps_receipts = has_type && as_text(message->properties.type) == type_with_receipts;
+      for (Mutation& mutation : *mutations) mutation.keeps_receipt = keeps_receipts;
       arrivals.push_back({{id, std::move(*mutations), std::move(reply_to), redelivered}, body.size()});
     } else {
       const std::string& why = mutations.error().message;

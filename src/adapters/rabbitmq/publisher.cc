@@ -299,10 +299,16 @@ void RabbitPublisher::request_stop() {
   if (replies_) replies_->link().request_stop();
 }
 
+OutgoingMessage message_of(std::string queue, std::span<const Mutation> mutations) {
+  return {.queue = std::move(queue),
+          .body = encode_message(mutations),
+          .keeps_receipts = std::ranges::any_of(mutations, &Mutation::keeps_receipt)};
+}
+
 Task<Result<void>> RabbitPublisher::publish(std::size_t partition, std::span<const Mutation> mutations,
                                             Deadline deadline) {
   ARMAZEM_ASSERT(partition < options_.partitions);
-  return send({options_.partition_queue(partition), encode_message(mutations)}, deadline);
+  return send(message_of(options_.partition_queue(partition), mutations), deadline);
 }
 
 Task<Result<void>> RabbitPublisher::send(OutgoingMessage message, Deadline deadline) {
@@ -408,6 +414,10 @@ void RabbitPublisher::send_one(BrokerConnection& connection, const OutgoingMessa
   if (!address.empty()) {
     properties._flags |= AMQP_BASIC_REPLY_TO_FLAG;
     properties.reply_to = as_bytes(address);
+  }
+  if (message.keeps_receipts) {
+    properties._flags |= AMQP_BASIC_TYPE_FLAG;
+    properties.type = as_bytes(type_with_receipts);
   }
   std::array<amqp_table_entry_t, 3> headers{};
   if (!message.reason.empty()) {

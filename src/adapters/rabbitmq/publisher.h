@@ -8,7 +8,9 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
+#include <string_view>
 
 #include "adapters/rabbitmq/connection.h"
 #include "async/event.h"
@@ -20,7 +22,13 @@ struct OutgoingMessage {
   std::string body;
   std::string reason = {};  // of a dead letter; empty: it is none
   std::string detail = {};
+  bool keeps_receipts = false;
 };
+
+// The AMQP type of a message whose mutations keep receipts. A worker that does not know it still applies them.
+inline constexpr std::string_view type_with_receipts = "receipts";
+
+[[nodiscard]] OutgoingMessage message_of(std::string queue, std::span<const Mutation> mutations);
 
 // Of a server: a worker's dead letters do not count as publishes.
 struct PublishMetrics {

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <boost/crc.hpp>
+#include <format>
 #include <map>
 
 #include "adapters/redis/server_info.h"
+#include "core/byte_codec.h"
 #include "core/text.h"
 #include "io/log.h"
 
@@ -26,7 +28,7 @@ bool is_refusal(std::string_view word) {
 }
 
 std::vector<std::string_view> arguments_of(const KeyCommand& command, std::string_view ttl, bool whole_text) {
-  if (command.script == nullptr) return {"GET", command.name};
+  if (command.script == nullptr) return {command.removes ? "DEL" : "GET", command.name};
   std::vector<std::string_view> all = {"EVALSHA", command.script->sha, "1", command.name};
   if (whole_text) all = {"EVAL", command.script->text, "1", command.name};
   for (const std::string_view argument :
@@ -110,13 +112,6 @@ std::uint16_t slot_of(std::string_view name) noexcept {
   return static_cast<std::uint16_t>(crc % slot_count);
 }
 
-std::optional<io::HostPort> redirect_target(std::string_view reply, const io::HostPort& answered) {
-  auto target = parse_node_address(reply.substr(reply.rfind(' ') + 1));
-  if (!target || target->port == 0) return std::nullopt;
-  if (target->host.empty() || target->host == "?") target->host = answered.host;
-  return target;
-}
-
 Result<std::vector<ClusterNode>> parse_cluster_nodes(std::string_view text, const io::HostPort& asked) {
   std::vector<ClusterNode> nodes;
   for (std::string_view line : split(text, '\n')) {
@@ -163,153 +158,79 @@ std::shared_ptr<const ClusterTopology> ClusterTopology::merge(std::span<const st
   return merged->shards.empty() ? nullptr : merged;
 }
 
-std::uint16_t ClusterTopology::find(const io::HostPort& address) const noexcept {
-  const auto found = std::ranges::find_if(shards, [&](const ClusterNode& shard) {
-    const bool named = !shard.hostname.empty() && shard.hostname == address.host;
-    return shard.address.port == address.port && (named || shard.address.host == address.host);
-  });
-  return found == shards.end() ? none : static_cast<std::uint16_t>(found - shards.begin());
-}
-
 // ---- commands
 
-Task<Result<RedisReply>> ClusterClient::call(KeyCommand& command, Deadline deadline) {
+Task<Result<RedisReply>> ClusterClient::call(std::uint64_t layout, const KeyCommand& command, Deadline deadline) {
   if (deadline.expired(MonotonicClock::now())) {
     co_return fail(ErrorCode::deadline_exceeded, "redis: no time was left to ask");
   }
   const CommandTimer timer{commands_, command_time_};
   const std::string ttl = command.ttl_ms > 0 ? std::to_string(command.ttl_ms) : "";
-  bool whole_text = false;
-  Result<NodeRoute> route = co_await find_route(command.name, deadline);
-  for (int attempt = 0; route; ++attempt) {
-    command.epoch = route->epoch;
-    command.generation = generation_;
-    for (std::string& encoded : command.encoded) {
-      if (!encoded.empty()) set_epoch(encoded, route->epoch);
-    }
+  for (bool whole_text = false;; whole_text = true) {
+    const Result<RedisLink*> found = route(layout, command.name);
+    if (!found) co_return fail(found.error());
+    RedisLink& link = **found;
     const std::vector<std::string_view> arguments = arguments_of(command, ttl, whole_text);
-    Result<RedisReply> reply = co_await route->link->ask(arguments, deadline, route->kind);
+    Result<RedisReply> reply = co_await link.ask(arguments, deadline, RequestKind::normal);
     if (!reply) {
       state_.refresh_wanted = true;
       co_return reply;
     }
     if (reply->type() != REDIS_REPLY_ERROR) {
-      route->link->succeeded();
+      link.succeeded();
       if (command.script != nullptr && state_.access_denied) state_.access_denied = false;
       co_return reply;
     }
-    const std::string text(reply->text());
-    // The user lacks a permission that the cache needs: the node is healthy, and only an administrator can help.
-    if (text.starts_with("NOPERM") || text.find("can't run this command") != text.npos) {
-      const MutexLock lock(state_.mutex);
-      state_.denied = text;
-      state_.access_denied = true;
-    }
-    const std::string_view word = std::string_view(text).substr(0, text.find(' '));
-    if (is_refusal(word)) {
-      route->link->refused(text);
-      state_.refresh_wanted = true;
-      co_return fail(ErrorCode::unavailable, "redis " + route->link->node().text() + ": " + text);
-    }
-    if (word != "MOVED" && word != "ASK" && word != "TRYAGAIN" && word != "NOSCRIPT") co_return reply;
-
-    if (attempt == redirects_max) break;
-    if (word == "NOSCRIPT") {
-      redirects_[no_script].add();
-      whole_text = true;
-    } else if (word == "MOVED") {
-      redirects_[moved].add();
-      route = co_await follow_moved(text, *route, deadline);
-    } else if (word == "ASK") {
-      redirects_[ask].add();
-      const auto target = redirect_target(text, route->link->node());
-      if (!target) break;
-      // The slot still belongs to its old owner, and so does the epoch.
-      route->link = &link_to(*target);
-      route->kind = RequestKind::asking;
-    } else {
-      redirects_[try_again].add();
-      const milliseconds pause = backoff(milliseconds(10), milliseconds(80), attempt, context_.random);
-      co_await sleep_until(std::min(MonotonicClock::now() + pause, deadline.time()));
-      route = co_await find_route(command.name, deadline);
-    }
+    if (whole_text || !reply->text().starts_with("NOSCRIPT")) co_return check_error(link, std::move(*reply));
+    redirects_[no_script].add();
   }
-  if (!route) co_return fail(std::move(route.error()));
+}
+
+// Returns the reply if its error is that of the command, and not of the node.
+Result<RedisReply> ClusterClient::check_error(RedisLink& link, RedisReply reply) {
+  const std::string text(reply.text());
+  // The user lacks a permission that the cache needs: the node is healthy, and only an administrator can help.
+  if (text.starts_with("NOPERM") || text.contains("can't run this command")) {
+    const MutexLock lock(state_.mutex);
+    state_.denied = text;
+    state_.access_denied = true;
+  }
+  const std::string_view word = std::string_view(text).substr(0, text.find(' '));
+  if (is_refusal(word)) {
+    link.refused(text);
+  } else if (word == "MOVED" || word == "ASK" || word == "TRYAGAIN") {
+    redirects_[moved].add();
+  } else {
+    return reply;
+  }
   state_.refresh_wanted = true;
-  co_return fail(ErrorCode::unavailable, "redis: the nodes do not agree on which of them serves the key");
+  return fail(ErrorCode::unavailable, "redis " + link.node().text() + ": " + text);
 }
 
-bool ClusterClient::is_current(const KeyCommand& command, std::uint64_t epoch) {
-  adopt_topology();
-  if (epoch != command.epoch) return false;
-  if (generation_ == command.generation || topology_->single()) return true;
-  const std::uint16_t shard = topology_->owners[slot_of(command.name)];
-  return shard != ClusterTopology::none && topology_->shards[shard].epoch == epoch;
-}
-
-std::optional<ClusterClient::NodeRoute> ClusterClient::route_to(std::uint16_t shard) const {
-  if (shard == ClusterTopology::none) return std::nullopt;
-  return NodeRoute{primaries_[shard], topology_->shards[shard].epoch};
-}
-
-Task<Result<ClusterClient::NodeRoute>> ClusterClient::find_route(std::string_view name, Deadline deadline) {
-  adopt_topology();
-  // Callers wait for the very first refresh only: a cluster that is down must not cost them time.
-  if (topology_->shards.empty() && state_.refreshes_ended == 0) co_await wait_for_refresh(0, deadline);
-  if (topology_->single()) co_return co_await route_to_single_server(deadline);
-  if (const auto route = route_to(topology_->owners[slot_of(name)])) co_return *route;
+Result<RedisLink*> ClusterClient::route(std::uint64_t layout, std::string_view name) {
+  if (layout != 0 && own_layout() == layout) return primaries_[topology_->owners[slot_of(name)]];
   state_.refresh_wanted = true;
   context_.failures[LinkContext::at_once].add();
-  co_return fail(ErrorCode::unavailable,
-                 topology_->shards.empty() ? "redis: no node answers" : "redis: no node serves the key's slot");
+  return fail(ErrorCode::unavailable, topology_->shards.empty() ? "redis: no node answers"
+                                                                : "redis: the nodes are not those of the generation");
 }
 
-// Asks for the epoch before the first command of each connection, so that nothing from before a restart is ever served.
-// A change of the role closes no connection; for that, one call asks again after each refresh period.
-Task<Result<ClusterClient::NodeRoute>> ClusterClient::route_to_single_server(Deadline deadline) {
-  RedisLink& link = *primaries_.front();
-  const std::uint64_t connection_number = link.connection_number();
-  const MonotonicTime now = MonotonicClock::now();
-  const MonotonicTime ask_again_at = now + context_.options.refresh_period;
-  if (single_epoch_ && single_epoch_->connection_number == connection_number) {
-    if (now < single_epoch_->ask_again_at) co_return NodeRoute{&link, single_epoch_->epoch};
-    single_epoch_->ask_again_at = ask_again_at;  // other calls go on meanwhile
-  }
-  constexpr std::string_view command[] = {"INFO", "replication"};
-  const Result<RedisReply> reply = co_await link.ask(command, deadline, RequestKind::normal);
-  single_epoch_.reset();
-  if (!reply) co_return fail(reply.error());
-  Result<std::uint64_t> epoch = epoch_of_single_server(reply->type() == REDIS_REPLY_STRING ? reply->text() : "");
-  if (!epoch) {
-    link.refused(epoch.error().message);
-    state_.refresh_wanted = true;
-    co_return fail(std::move(epoch.error()).with_context("redis " + link.node().text()));
-  }
-  single_epoch_ = SingleEpoch{connection_number, *epoch, ask_again_at};
-  co_return NodeRoute{&link, *epoch};
-}
-
-// Goes at once to a primary that is known. Of an unknown one (a replica took over) the epoch is needed first: without
-// it, entries from before the failover look like new ones.
-Task<Result<ClusterClient::NodeRoute>> ClusterClient::follow_moved(std::string_view reply, const NodeRoute& from,
-                                                                   Deadline deadline) {
-  state_.refresh_wanted = true;
-  const auto target = redirect_target(reply, from.link->node());
-  if (!target) co_return fail(ErrorCode::unavailable, "redis: a malformed redirection");
+// Returns 0 while a slot has no primary, or this loop has never reached one of them.
+std::uint64_t ClusterClient::own_layout() {
   adopt_topology();
-  // A refresh that is in progress may have asked before the change.
-  if (topology_->find(*target) == ClusterTopology::none) co_await wait_for_refresh(state_.refreshes_begun, deadline);
-  if (const auto route = route_to(topology_->find(*target))) co_return *route;
-  co_return fail(ErrorCode::unavailable, "redis: the key moved to " + target->text() + ", which is not yet known");
-}
-
-// Until more than `after` refreshes have ended, but not much longer than a command may take.
-Task<void> ClusterClient::wait_for_refresh(std::uint64_t after, Deadline deadline) {
-  const MonotonicTime until = std::min(MonotonicClock::now() + 2 * context_.options.command_timeout, deadline.time());
-  while (state_.refreshes_ended <= after && MonotonicClock::now() < until) {
-    co_await sleep_until(std::min(MonotonicClock::now() + milliseconds(5), until));
+  const std::pair inputs(topology_number_, context_.log_ins);
+  if (std::exchange(layout_inputs_, inputs) == inputs) return layout_;
+  const auto is_unknown = [](const RedisLink* link) { return !link->run_id(); };
+  if (std::ranges::contains(topology_->owners, ClusterTopology::none) || std::ranges::any_of(primaries_, is_unknown)) {
+    return layout_ = 0;
   }
-  adopt_topology();
+  std::string described = context_.options.prefix;
+  for (std::size_t i = 0; i < primaries_.size(); ++i) {
+    const ClusterNode& shard = topology_->shards[i];
+    described += std::format(" {} {} {}", shard.id, shard.epoch, primaries_[i]->run_id().value_or(""));
+  }
+  for (const std::uint16_t owner : topology_->owners) put_varint(described, owner);
+  return layout_ = key_hash(described) | 1;
 }
 
 // ---- links
@@ -321,14 +242,13 @@ RedisLink& ClusterClient::link_to(const io::HostPort& node) {
 }
 
 void ClusterClient::adopt_topology() {
-  if (state_.generation == generation_) return;
+  if (state_.topologies == topology_number_) return;
   {
     const MutexLock lock(state_.mutex);
-    generation_ = state_.generation;
+    topology_number_ = state_.topologies;
     topology_ = state_.topology;
   }
   primaries_.clear();
-  single_epoch_.reset();
   for (const ClusterNode& shard : topology_->shards) primaries_.push_back(&link_to(shard.address));
 }
 
@@ -373,7 +293,6 @@ void ClusterClient::tick(MonotonicTime now) {
 
 Task<void> ClusterClient::refresh() {
   state_.refresh_wanted = false;  // first, so that a wish during this refresh leads to another one
-  ++state_.refreshes_begun;
   refreshes_[refresh_done].add();
   std::set<io::HostPort> known = topology_->nodes;
   known.insert(context_.options.seeds.begin(), context_.options.seeds.end());
@@ -396,7 +315,6 @@ Task<void> ClusterClient::refresh() {
   refreshed_at_ = MonotonicClock::now();
   const auto period = static_cast<std::uint64_t>(context_.options.refresh_period.count());
   refresh_due_ = refreshed_at_ + milliseconds(period * 9 / 10 + context_.random() % (period / 5 + 1));
-  ++state_.refreshes_ended;
 }
 
 Task<void> ClusterClient::ask_for_nodes(RedisLink& link, std::vector<std::vector<ClusterNode>>& answers) {
@@ -448,6 +366,7 @@ Task<bool> ClusterClient::ask_single_server(RedisLink& link, std::vector<std::ve
     node.address = asked;
     node.primary = true;
     node.single = true;
+    node.epoch = *epoch;
     node.slots.emplace_back(0, slot_count - 1);
   }
   co_return true;
@@ -462,14 +381,16 @@ void ClusterClient::note_unusable(const io::HostPort& node, std::string_view rea
 // Ignores a topology that is older than ours and comes from less than half of the nodes: they are cut off.
 void ClusterClient::publish(std::span<const std::vector<ClusterNode>> answers) {
   auto merged = ClusterTopology::merge(answers);
+  // A single server that has become a replica would go on answering, with the entries of another one.
+  if (!merged && topology_->single() && !unusable_.empty()) merged = std::make_shared<ClusterTopology>();
   if (!merged || *merged == *topology_) return;
   const bool majority = 2 * answers.size() > merged->nodes.size();
-  if (merged->newest_epoch < topology_->newest_epoch && !majority) return;
+  if (merged->newest_epoch < topology_->newest_epoch && !majority && !topology_->single()) return;
   topologies_.add();
   {
     const MutexLock lock(state_.mutex);
     state_.topology = std::move(merged);
-    ++state_.generation;
+    ++state_.topologies;
   }
   adopt_topology();
 }
@@ -491,11 +412,14 @@ void ClusterClient::report_health() {
     health.detail += (known && !single ? "; shard " : "; ") + node.text() + ": " +
                      (unusable == unusable_.end() ? link->problem() : unusable->second);
   }
+  const std::uint64_t layout = own_layout();
+  if (health.ok && layout == 0) health = {false, health.detail + "; some slots have no primary"};
+  state_.healthy_layout = health.ok ? layout : 0;
   const MutexLock lock(state_.mutex);
   if (state_.access_denied) {
     health.ok = false;
     health.detail += "; the user needs get, getrange, set, del, eval, evalsha, ";
-    health.detail += single ? "ping and info on its keys: " : "ping, asking and cluster|nodes on its keys: ";
+    health.detail += single ? "ping and info on its keys: " : "ping and cluster|nodes on its keys: ";
     health.detail += state_.denied;
   }
   state_.health = std::move(health);

@@ -1,5 +1,9 @@
 // A client of a Redis Cluster: knows which node serves which keys, and sends each command there. A single server
 // counts as one shard with all slots.
+//
+// It follows no redirection, because a promoted replica may have old entries of the same generation. Instead, a command
+// fails unless this client's layout is the one that the caller names. The layout is a digest of the key prefix, the
+// owner of each slot, and each primary's epoch and process.
 #pragma once
 
 #include <array>
@@ -35,8 +39,8 @@ struct ClusterNode {
   std::string hostname;  // empty when the node announces none
   bool primary = false;
   bool usable = true;  // false: no address known, or not yet part of the cluster
-  bool single = false;  // no cluster: not from CLUSTER NODES, and each loop asks it for its epoch
-  std::uint64_t epoch = 0;
+  bool single = false;  // no cluster: not from CLUSTER NODES
+  std::uint64_t epoch = 0;  // It changes whenever the node becomes a primary.
   std::vector<std::pair<std::uint16_t, std::uint16_t>> slots;  // ranges: the first and the last
   friend bool operator==(const ClusterNode&, const ClusterNode&) = default;
 };
@@ -44,8 +48,6 @@ struct ClusterNode {
 // One node's answer to CLUSTER NODES: unlike SHARDS and SLOTS it has the config epochs. A node without a host of its
 // own is the one that was asked. Ignores unknown flags and migrating slots. data_damaged: any other unknown form.
 [[nodiscard]] Result<std::vector<ClusterNode>> parse_cluster_nodes(std::string_view text, const io::HostPort& asked);
-// Of "MOVED 3999 host:port" or "ASK 3999 host:port". Without a host it is the node that answered.
-[[nodiscard]] std::optional<io::HostPort> redirect_target(std::string_view reply, const io::HostPort& answered);
 
 // Which primary serves which slots; at first none. Immutable once published.
 struct ClusterTopology {
@@ -56,8 +58,6 @@ struct ClusterTopology {
   static std::shared_ptr<const ClusterTopology> merge(std::span<const std::vector<ClusterNode>> answers);
 
   ClusterTopology() { owners.fill(none); }
-  // The shard whose primary has that address or hostname, or none.
-  [[nodiscard]] std::uint16_t find(const io::HostPort& address) const noexcept;
   [[nodiscard]] bool single() const noexcept { return !shards.empty() && shards.front().single; }
   friend bool operator==(const ClusterTopology&, const ClusterTopology&) = default;
 
@@ -77,9 +77,8 @@ struct ClusterState {
   const std::shared_ptr<const io::TlsContext> tls;  // nullptr without TLS
   io::Resolver resolver{};
 
-  std::atomic<std::uint64_t> generation{0};  // changes with each new topology; a loop keeps its copy until then
-  std::atomic<std::uint64_t> refreshes_begun{0};
-  std::atomic<std::uint64_t> refreshes_ended{0};
+  std::atomic<std::uint64_t> topologies{0};  // It counts them. A loop keeps its copy until the next one.
+  std::atomic<std::uint64_t> healthy_layout{0};  // See Cache::layout.
   std::atomic<bool> refresh_wanted{true};
   std::atomic<bool> access_denied{false};  // `denied` says why
 
@@ -89,19 +88,14 @@ struct ClusterState {
   TierHealth health GUARDED_BY(mutex){false, "no node has answered yet"};
 };
 
-// GET, or a script, on one key. It must stay where it is until the call has ended.
+// GET, DEL, or a script, on one key. It must stay where it is until the call has ended.
 struct KeyCommand {
   std::string name;  // the key as the server sees it
-  const RedisScript* script = nullptr;  // nullptr: GET
-  // The script's arguments. Each attempt writes the epoch of its shard into the entries and leases.
-  std::array<std::string, 2> encoded{};  // empty ones are left out
+  bool removes = false;
+  const RedisScript* script = nullptr;
+  std::array<std::string, 2> encoded{};  // These are the script's arguments. Empty ones are left out.
   std::int64_t ttl_ms = 0;  // 0: none
-  // Set by the call: the epoch of the shard that was asked last, and the generation of the topology that said so.
-  std::uint64_t epoch = 0;
-  std::uint64_t generation = 0;
 };
-
-inline constexpr int redirects_max = 4;  // per call: MOVED, ASK, TRYAGAIN and the like
 
 // One loop's client. Thread rule: the loop's own thread.
 class ClusterClient {
@@ -118,26 +112,15 @@ class ClusterClient {
 
   // Returns any reply that is an answer: nil, a value, an integer, OOM and other errors of the command itself. Errors:
   // unavailable, overloaded, deadline_exceeded.
-  Task<Result<RedisReply>> call(KeyCommand& command, Deadline deadline);
-
-  // After a call: may something of that epoch be served? It must be the epoch that was asked for, and if the topology
-  // has changed meanwhile, still the epoch of the key's shard. (Else a redirection may know better.)
-  [[nodiscard]] bool is_current(const KeyCommand& command, std::uint64_t epoch);
+  Task<Result<RedisReply>> call(std::uint64_t layout, const KeyCommand& command, Deadline deadline);
 
   [[nodiscard]] std::mt19937_64& random() noexcept { return context_.random; }
   [[nodiscard]] io::IoLoop& loop() const noexcept { return context_.loop; }
 
  private:
-  struct NodeRoute {
-    RedisLink* link = nullptr;
-    std::uint64_t epoch = 0;
-    RequestKind kind = RequestKind::normal;
-  };
-  Task<Result<NodeRoute>> find_route(std::string_view name, Deadline deadline);
-  Task<Result<NodeRoute>> route_to_single_server(Deadline deadline);
-  Task<Result<NodeRoute>> follow_moved(std::string_view reply, const NodeRoute& from, Deadline deadline);
-  [[nodiscard]] std::optional<NodeRoute> route_to(std::uint16_t shard) const;
-  Task<void> wait_for_refresh(std::uint64_t after, Deadline deadline);
+  Result<RedisLink*> route(std::uint64_t layout, std::string_view name);
+  Result<RedisReply> check_error(RedisLink& link, RedisReply reply);
+  [[nodiscard]] std::uint64_t own_layout();
 
   RedisLink& link_to(const io::HostPort& node);
   void adopt_topology();
@@ -155,11 +138,11 @@ class ClusterClient {
   ClusterState& state_;
   const bool watches_cluster_;
 
-  enum RedirectKind : std::uint8_t { moved, ask, try_again, no_script };
-  Counters<4> redirects_{"armazem_redis_redirects_total",
-                         "Answers that sent a command elsewhere.",
+  enum RedirectKind : std::uint8_t { moved, no_script };
+  Counters<2> redirects_{"armazem_redis_redirects_total",
+                         "Answers that named another node, or asked for a script's text.",
                          "kind",
-                         {"moved", "ask", "tryagain", "noscript"}};
+                         {"moved", "noscript"}};
   Counter commands_{"armazem_redis_commands_total", "Commands that ended."};
   TimeCounter command_time_{"armazem_redis_command_seconds_total", "Time that these commands took together."};
   enum RefreshCount : std::uint8_t { refresh_done, refresh_failed };  // a failed one counts as both
@@ -170,17 +153,13 @@ class ClusterClient {
 
   std::map<io::HostPort, std::unique_ptr<RedisLink>> links_;
   std::shared_ptr<const ClusterTopology> topology_ = std::make_shared<ClusterTopology>();
-  std::uint64_t generation_ = 0;
+  std::uint64_t topology_number_ = 0;
   std::vector<RedisLink*> primaries_;  // of topology_, in the order of its shards
   std::map<io::HostPort, std::string> unusable_;  // nodes that answer and cannot be used, with the reason
 
-  // What a single server has said on one connection. It holds for no other: the server may have been restarted.
-  struct SingleEpoch {
-    std::uint64_t connection_number = 0;
-    std::uint64_t epoch = 0;
-    MonotonicTime ask_again_at{};
-  };
-  std::optional<SingleEpoch> single_epoch_;
+  std::uint64_t layout_ = 0;
+  // The layout was computed for this topology, and after this number of log-ins.
+  std::pair<std::uint64_t, std::uint64_t> layout_inputs_{0, 0};
 
   std::atomic<bool> closing_{false};
   bool refreshing_ = false;

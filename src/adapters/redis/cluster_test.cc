@@ -96,14 +96,6 @@ TEST(Topology, WithoutAnySlotThereIsNone) {
   EXPECT_EQ(merge({id('a') + " 10.0.0.1:1@2 myself,master - 0 0 0 connected"}), nullptr);
 }
 
-TEST(Topology, APrimaryIsFoundByAddressOrName) {
-  const auto view = merge({id('a') + " 10.0.0.1:1@2,host-a master - 0 0 1 connected 0-100"});
-  EXPECT_EQ(view->find({"10.0.0.1", 1}), 0U);
-  EXPECT_EQ(view->find({"host-a", 1}), 0U);
-  EXPECT_EQ(view->find({"host-a", 2}), ClusterTopology::none);
-  EXPECT_EQ(view->find({"", 1}), ClusterTopology::none);
-}
-
 // Values that the server itself gave for CLUSTER KEYSLOT.
 TEST(Slot, IsThatOfTheServer) {
   EXPECT_EQ(slot_of("foo"), 12182);

@@ -11,11 +11,11 @@
 namespace armazem::redis {
 namespace {
 
-constexpr char lease_tag = 'L';
+constexpr char token_tag = 'L';
 constexpr char entry_tag = 'E';
-constexpr std::size_t lease_epoch_at = 1;
+constexpr std::size_t token_generation_at = 1;
 constexpr std::size_t version_at = 1;
-constexpr std::size_t entry_epoch_at = 17;
+constexpr std::size_t entry_generation_at = 17;
 constexpr unsigned known_flags = 0b1111;  // the common ones, no others
 
 static_assert(limits::content_type_bytes_max <= 255, "its length is one byte");
@@ -26,7 +26,7 @@ std::unexpected<Error> damaged_entry(std::string_view what) {
 
 }  // namespace
 
-std::string encode_entry(const Record& record, std::uint64_t stored_ms) {
+std::string encode_entry(const Record& record, std::uint64_t generation, std::uint64_t stored_ms) {
   const unsigned flags =
       record.tombstone ? removed_flag : flags_of(record.value.form, record.expires_at_ms.has_value());
   const std::string& type = record.value.content_type;
@@ -34,7 +34,7 @@ std::string encode_entry(const Record& record, std::uint64_t stored_ms) {
   out.reserve(entry_header_bytes + 9 + type.size() + record.value.bytes.size());
   out.push_back(entry_tag);
   out.append(bytes_of(record.version));
-  put_u64(out, 0);
+  put_u64(out, generation);
   put_u64(out, stored_ms);
   out.push_back(static_cast<char>(flags));
   if (record.tombstone) return out;
@@ -44,25 +44,20 @@ std::string encode_entry(const Record& record, std::uint64_t stored_ms) {
   return out;
 }
 
-std::string encode_lease(std::uint64_t token) {
-  std::string out(1, lease_tag);
-  put_u64(out, 0);
+std::string encode_token(std::uint64_t token, std::uint64_t generation) {
+  std::string out(1, token_tag);
+  put_u64(out, generation);
   put_u64(out, token);
   return out;
 }
 
-void set_epoch(std::string& encoded, std::uint64_t epoch) noexcept {
-  const std::size_t at = encoded.front() == lease_tag ? lease_epoch_at : entry_epoch_at;
-  for (std::size_t i = 0; i < 8; ++i) encoded[at + i] = static_cast<char>(epoch >> (56 - 8 * i) & 0xFF);
-}
-
 EntryHead read_head(std::string_view encoded) noexcept {
   if (encoded.empty()) return {};
-  if (encoded.front() == lease_tag && encoded.size() == lease_bytes) {
-    return {EntryFormat::lease, get_u64(encoded.substr(lease_epoch_at))};
+  if (encoded.front() == token_tag && encoded.size() == token_bytes) {
+    return {EntryFormat::token, get_u64(encoded.substr(token_generation_at))};
   }
   if (encoded.front() == entry_tag && encoded.size() >= entry_header_bytes) {
-    return {EntryFormat::entry, get_u64(encoded.substr(entry_epoch_at))};
+    return {EntryFormat::entry, get_u64(encoded.substr(entry_generation_at))};
   }
   return {};
 }
@@ -78,7 +73,7 @@ Result<CachedEntry> decode_entry(std::string_view encoded) {
     if (!version) return damaged_entry("wrong version");
     record.version = *version;
   }
-  in.take(8);  // epoch
+  in.take(8);  // generation
   entry.stored_ms = get_u64(in.take(8));
   const unsigned flags = in.byte();
   const std::optional<ValueForm> form = stored_form_in(flags);
@@ -104,10 +99,10 @@ namespace {
 
 // after(a, b, i, n): are the n bytes of `a` from i on greater than those of `b`? Four bytes at a time, because Lua's
 // `<` on strings follows the locale, and its numbers are doubles. same(…): are they equal? Positions in Lua begin with
-// 1: in an entry the version is 2..17 and the epoch 18..25, in a lease the epoch is 2..9. The range is given as text,
-// because Redis formats numbers slowly.
+// 1: in an entry the version is 2..17 and the generation 18..25, in a token the generation is 2..9. The range is given
+// as text, because Redis formats numbers slowly.
 //
-// Replicas get none of these writes. One that takes over has a new epoch, so it could not serve them.
+// Replicas get none of these writes. One that takes over belongs to a new generation, which could not serve them.
 constexpr std::string_view prelude = R"lua(
 redis.set_repl(redis.REPL_NONE)
 local function after(a, b, i, n)
@@ -123,27 +118,20 @@ end
 local key = KEYS[1]
 local now = redis.call('GETRANGE', key, '0', '24')
 local is_entry = #now == 25 and string.byte(now, 1) == 69
-local is_lease = #now == 17 and string.byte(now, 1) == 76
+local is_token = #now == 17 and string.byte(now, 1) == 76
 )lua";
 
-constexpr std::string_view lease_body = R"lua(
-local lease, ttl = ARGV[1], ARGV[2]
-if is_entry and same(now, 18, lease, 2, 8) then return redis.call('GET', key) end
-if is_lease and same(now, 2, lease, 2, 8) then return 0 end
-redis.call('SET', key, lease, 'PX', ttl)
+constexpr std::string_view token_body = R"lua(
+local token, ttl = ARGV[1], ARGV[2]
+if is_entry and same(now, 18, token, 2, 8) then return redis.call('GET', key) end
+if is_token and same(now, 2, token, 2, 8) then return 0 end
+redis.call('SET', key, token, 'PX', ttl)
 return 1
 )lua";
 
 constexpr std::string_view fill_body = R"lua(
-local lease, entry, ttl = ARGV[1], ARGV[2], ARGV[3]
-if now ~= lease then return 0 end
-redis.call('SET', key, entry, 'PX', ttl)
-return 1
-)lua";
-
-constexpr std::string_view put_body = R"lua(
-local entry, ttl = ARGV[1], ARGV[2]
-if is_entry and not after(entry, now, 2, 16) and not after(entry, now, 18, 8) then return 0 end
+local token, entry, ttl = ARGV[1], ARGV[2], ARGV[3]
+if now ~= token then return 0 end
 redis.call('SET', key, entry, 'PX', ttl)
 return 1
 )lua";
@@ -153,10 +141,8 @@ local entry, ttl = ARGV[1], ARGV[2]
 if #now == 0 then return 0 end
 if is_entry and same(now, 18, entry, 18, 8) then
   if not after(entry, now, 2, 16) then return 0 end
-  if ttl then
-    redis.call('SET', key, entry, 'PX', ttl)
-    return 1
-  end
+  redis.call('SET', key, entry, 'PX', ttl)
+  return 1
 end
 redis.call('DEL', key)
 return 2
@@ -180,8 +166,7 @@ RedisScript make_script(std::string_view body) {
 }  // namespace
 
 const RedisScripts& scripts() {
-  static const RedisScripts all{make_script(lease_body), make_script(fill_body), make_script(put_body),
-                                make_script(replace_body)};
+  static const RedisScripts all{make_script(token_body), make_script(fill_body), make_script(replace_body)};
   return all;
 }
 

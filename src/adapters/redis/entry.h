@@ -1,23 +1,20 @@
 // What the cache keeps in Redis under one key, and the scripts that compare and replace it atomically.
 //
-// Integers are big-endian. Version and epoch come first, at fixed places: the scripts read only the first 25 bytes, so
+// Integers are big-endian. Version and generation come first, at fixed places: the scripts read only the first 25 bytes, so
 // a large value costs nothing to compare.
 //
-//   lease, 17 bytes                      entry
+//   fill token, 17 bytes                 entry
 //   byte   what                          byte    what
 //   0      'L'                           0       'E'
-//   1..8   epoch                         1..16   version; all zero: there is no record at all (a negative entry)
-//   9..16  token                         17..24  epoch
+//   1..8   generation                    1..16   version; all zero: there is no record at all (a negative entry)
+//   9..16  token                         17..24  generation
 //                                        25..32  Unix ms when the record was read from, or written to, the store
 //                                        33      flags: bit 0 tombstone | bit 1 has expiry | bits 2..3 value form
 //                                        -       expiry in Unix ms, 8 bytes; only with bit 1
 //                                        -       content type: one byte of length, and text; not in a tombstone
 //                                        -       value: all the rest; empty in a tombstone
 //
-// The epoch is the config epoch of the shard's primary as the writer knew it. An entry or lease of another epoch counts
-// as absent (docs/adr/0009), with one exception: `put` with an older version does not replace an entry of a *later*
-// epoch, because then it is the writer whose view of the cluster is old. The epochs of a single server (server_info.h)
-// have no order, and need none: a writer learns the epoch on the connection that it writes to.
+// Commands treat an entry or a token of another generation as absent.
 #pragma once
 
 #include <cstdint>
@@ -29,20 +26,18 @@
 
 namespace armazem::redis {
 
-inline constexpr std::size_t lease_bytes = 17;
+inline constexpr std::size_t token_bytes = 17;
 inline constexpr std::size_t entry_header_bytes = 34;  // including the flags
 
-// Both leave the epoch at zero.
-[[nodiscard]] std::string encode_entry(const Record& record, std::uint64_t stored_ms);
-[[nodiscard]] std::string encode_lease(std::uint64_t token);
-void set_epoch(std::string& encoded, std::uint64_t epoch) noexcept;
+[[nodiscard]] std::string encode_entry(const Record& record, std::uint64_t generation, std::uint64_t stored_ms);
+[[nodiscard]] std::string encode_token(std::uint64_t token, std::uint64_t generation);
 
-enum class EntryFormat : std::uint8_t { lease, entry, unknown };
+enum class EntryFormat : std::uint8_t { token, entry, unknown };
 struct EntryHead {
   EntryFormat format = EntryFormat::unknown;
-  std::uint64_t epoch = 0;
+  std::uint64_t generation = 0;
 };
-// Reads the front only. A lease of another length, or an entry without a whole header, is unknown.
+// Reads the front only. A token of another length, or an entry without a whole header, is unknown.
 [[nodiscard]] EntryHead read_head(std::string_view encoded) noexcept;
 
 struct CachedEntry {
@@ -59,14 +54,12 @@ struct RedisScript {
 
 // KEYS[1] is the key in each of them.
 struct RedisScripts {
-  // lease, its ms to live → 1 granted; 0 another reader holds one; or, as bulk, the entry that is there by now
-  RedisScript lease;
-  // lease, entry, its ms to live → 1 stored; 0 that lease is not there
+  // token, its ms to live → 1 granted; 0 another reader holds one; or, as bulk, the entry that is there by now
+  RedisScript take_token;
+  // token, entry, its ms to live → 1 stored; 0 that token is not there
   RedisScript fill;
-  // entry, its ms to live → 1 stored; 0 what is there is not older
-  RedisScript put;
-  // entry, its ms to live → 1 replaced; 2 a lease, or an entry of another epoch, removed; 0 what is there is not older,
-  // or nothing is. Without a time to live, an older entry is removed, too.
+  // entry, its ms to live → 1 replaced; 2 a token, or an entry of another generation, removed; 0 what is there is not
+  // older, or nothing is
   RedisScript replace;
 };
 [[nodiscard]] const RedisScripts& scripts();

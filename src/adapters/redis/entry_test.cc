@@ -20,8 +20,7 @@ CachedEntry decoded(const std::string& encoded) { return decode_entry(encoded).v
 TEST(EntryCodec, WritesTheDocumentedBytes) {
   Record with_expiry = record();
   with_expiry.expires_at_ms = 0x1122334455667788;
-  std::string encoded = encode_entry(with_expiry, 0x0A0B0C0D0E0F);
-  set_epoch(encoded, 0xFF00000000000007);
+  const std::string encoded = encode_entry(with_expiry, 0xFF00000000000007, 0x0A0B0C0D0E0F);
   std::string expected = "E";
   expected.append(with_expiry.version.bytes().begin(), with_expiry.version.bytes().end());
   expected += std::string("\xFF\0\0\0\0\0\0\x07", 8);
@@ -30,9 +29,8 @@ TEST(EntryCodec, WritesTheDocumentedBytes) {
   expected += "\x0Atext/plainbytes";
   EXPECT_EQ(encoded, expected);
 
-  std::string lease = encode_lease(0x0102030405060708);
-  set_epoch(lease, 9);
-  EXPECT_EQ(lease, std::string("L\0\0\0\0\0\0\0\x09\x01\x02\x03\x04\x05\x06\x07\x08", lease_bytes));
+  const std::string token = encode_token(0x0102030405060708, 9);
+  EXPECT_EQ(token, std::string("L\0\0\0\0\0\0\0\x09\x01\x02\x03\x04\x05\x06\x07\x08", token_bytes));
 }
 
 TEST(EntryCodec, WhatWasWrittenIsReadBack) {
@@ -41,7 +39,7 @@ TEST(EntryCodec, WhatWasWrittenIsReadBack) {
       Record written = record();
       written.value = {bytes, std::string(bytes.empty() ? 0 : 255, 't'), form};
       if (!bytes.empty()) written.expires_at_ms = 5;
-      const CachedEntry entry = decoded(encode_entry(written, 77));
+      const CachedEntry entry = decoded(encode_entry(written, 1, 77));
       EXPECT_EQ(entry.record, written);
       EXPECT_EQ(entry.stored_ms, 77U);
     }
@@ -53,28 +51,26 @@ TEST(EntryCodec, AbsenceIsATombstone) {
     Record tombstone;
     tombstone.tombstone = true;
     tombstone.version = version;
-    EXPECT_EQ(encode_entry(tombstone, 1).size(), entry_header_bytes);
-    EXPECT_EQ(decoded(encode_entry(tombstone, 1)).record, tombstone);
+    EXPECT_EQ(encode_entry(tombstone, 1, 1).size(), entry_header_bytes);
+    EXPECT_EQ(decoded(encode_entry(tombstone, 1, 1)).record, tombstone);
   }
 }
 
 TEST(EntryCodec, TheHistoryIsLeftOut) {
   Record written = record();
   written.history.push({written.version, Effect::created});
-  EXPECT_TRUE(decoded(encode_entry(written, 1)).record.history.empty());
+  EXPECT_TRUE(decoded(encode_entry(written, 1, 1)).record.history.empty());
 }
 
-TEST(EntryCodec, TheHeadTellsKindAndEpoch) {
-  std::string entry = encode_entry(record(), 1);
-  set_epoch(entry, 12);
+TEST(EntryCodec, TheHeadTellsKindAndGeneration) {
+  const std::string entry = encode_entry(record(), 12, 1);
   EXPECT_EQ(read_head(entry).format, EntryFormat::entry);
-  EXPECT_EQ(read_head(entry).epoch, 12U);
-  std::string lease = encode_lease(1);
-  set_epoch(lease, 13);
-  EXPECT_EQ(read_head(lease).format, EntryFormat::lease);
-  EXPECT_EQ(read_head(lease).epoch, 13U);
+  EXPECT_EQ(read_head(entry).generation, 12U);
+  const std::string token = encode_token(1, 13);
+  EXPECT_EQ(read_head(token).format, EntryFormat::token);
+  EXPECT_EQ(read_head(token).generation, 13U);
   for (const std::string& other :
-       {std::string(), std::string("x"), std::string("L"), lease + "x", entry.substr(0, 33)}) {
+       {std::string(), std::string("x"), std::string("L"), token + "x", entry.substr(0, 33)}) {
     EXPECT_EQ(read_head(other).format, EntryFormat::unknown);
   }
 }
@@ -82,7 +78,7 @@ TEST(EntryCodec, TheHeadTellsKindAndEpoch) {
 TEST(EntryCodec, WhatIsCutOrChangedIsAnErrorOrAWholeRecord) {
   Record written = record();
   written.expires_at_ms = 5;
-  const std::string encoded = encode_entry(written, 1);
+  const std::string encoded = encode_entry(written, 1, 1);
   const std::size_t shortest = encoded.size() - written.value.bytes.size();
   for (std::size_t size = 0; size < shortest; ++size) {
     const auto cut = decode_entry(encoded.substr(0, size));
@@ -94,7 +90,7 @@ TEST(EntryCodec, WhatIsCutOrChangedIsAnErrorOrAWholeRecord) {
     std::string changed = encoded;
     changed[random() % changed.size()] ^= static_cast<char>(1 << random() % 8);
     const auto read = decode_entry(changed);
-    ASSERT_TRUE(!read || encode_entry(read->record, read->stored_ms).size() <= encoded.size());
+    ASSERT_TRUE(!read || encode_entry(read->record, 1, read->stored_ms).size() <= encoded.size());
   }
 }
 

@@ -77,7 +77,10 @@ class CacheExamination {
         judge_node(node.text(), report, findings);
         continue;
       }
-      const bool has_slots = topology_ && topology_->find(node) != ClusterTopology::none;
+      const auto is_node = [&](const ClusterNode& shard) {
+        return shard.address == node || io::HostPort{shard.hostname, shard.address.port} == node;
+      };
+      const bool has_slots = topology_ && std::ranges::any_of(topology_->shards, is_node);
       findings.add(has_slots || !any_answers ? Severity::problem : Severity::warning, "connection", *report.failure,
                    std::ranges::count(options_.seeds, node) > 0
                        ? "Check that the server runs, and the address, user and password in --cache"
@@ -187,7 +190,6 @@ class CacheExamination {
     co_await try_command(link, report, "del", key);
     co_await try_command(link, report, "eval", "return 1", "1", key);
     co_await try_command(link, report, "evalsha", unknown_script, "1", key);
-    if (!report.cluster.empty()) co_await try_command(link, report, "asking");
   }
 
   template <class... Words>

@@ -3,6 +3,8 @@
 #include <cstring>
 #include <utility>
 
+#include "adapters/redis/server_info.h"
+
 namespace armazem::redis {
 
 // ---- protocol
@@ -100,11 +102,6 @@ Task<Result<RedisReply>> RedisLink::ask(std::span<const std::string_view> argume
   if (auto refused = refusal(kind)) co_return fail(std::move(*refused));
   last_used_ = MonotonicClock::now();
   const MonotonicTime timeout = last_used_ + context_.options.command_timeout;
-  if (kind == RequestKind::asking) {
-    constexpr std::string_view asking[] = {"ASKING"};
-    append_command(unsent_, asking);
-    waiting_.push_back({nullptr, timeout, Deadline::none()});
-  }
   OneShot<Result<RedisReply>> reply;
   append_command(unsent_, arguments);
   waiting_.push_back({&reply, timeout, deadline});
@@ -188,8 +185,8 @@ Task<Result<void>> RedisLink::connect() {
   co_return fail(ErrorCode::unavailable, "TLS: " + (problem.empty() ? reason(error) : problem));
 }
 
-// AUTH, and always a PING: the kernel accepts connections even for a process that is stopped. Requests may already be
-// waiting in `unsent_`: these go first.
+// AUTH, always a PING, and INFO: the kernel accepts connections even for a process that is stopped. Requests may already
+// be waiting in `unsent_`: these go first.
 Task<Result<void>> RedisLink::log_in() {
   const RedisOptions& options = context_.options;
   std::string commands;
@@ -199,25 +196,36 @@ Task<Result<void>> RedisLink::log_in() {
     append_command(commands, auth);
   }
   append_command(commands, ping_command);
+  constexpr std::string_view info_command[] = {"INFO", "server"};
+  append_command(commands, info_command);
   io::WriteAll write(*handle_, commands, {});
   const io::IoResult sent = co_await write;
   if (sent.error != 0) co_return fail(ErrorCode::unavailable, reason(sent.error));
   buffer_.resize(read_bytes);
-  for (int missing = options.password.empty() ? 1 : 2; missing > 0;) {
-    if (const auto reply = parser_->next()) {
-      if (reply->type() == REDIS_REPLY_ERROR) {
-        co_return fail(ErrorCode::unavailable, "log-in refused: " + without_login(reply->text(), options.password));
-      }
-      --missing;
-      continue;
+  for (int missing = options.password.empty() ? 1 : 2; missing > 0; --missing) {
+    const Result<RedisReply> reply = co_await next_reply();
+    if (!reply) co_return fail(reply.error());
+    if (reply->type() == REDIS_REPLY_ERROR) {
+      co_return fail(ErrorCode::unavailable, "log-in refused: " + without_login(reply->text(), options.password));
     }
+  }
+  const Result<RedisReply> info = co_await next_reply();
+  if (!info) co_return fail(info.error());
+  run_id_ = info->type() == REDIS_REPLY_STRING ? run_id_of(info->text()) : "";
+  ++context_.log_ins;
+  co_return Result<void>();
+}
+
+// Only for the log-in, while nothing else reads.
+Task<Result<RedisReply>> RedisLink::next_reply() {
+  while (true) {
+    if (auto reply = parser_->next()) co_return std::move(*reply);
     if (!parser_->error().empty()) co_return fail(ErrorCode::unavailable, parser_->error());
     io::ReadSome read(*handle_, buffer_);
     const io::IoResult got = co_await read;
     if (got.error != 0) co_return fail(ErrorCode::unavailable, reason(got.error));
     parser_->feed({buffer_.data(), got.bytes});
   }
-  co_return Result<void>();
 }
 
 Task<void> RedisLink::serve() {
@@ -269,7 +277,6 @@ Task<void> RedisLink::receive() {
 void RedisLink::break_off(std::string why) {
   if (state_ == LinkState::down) return;
   state_ = LinkState::down;
-  ++connection_number_;
   problem_ = std::move(why);
   if (!retired_) note_failure();
   Wakeups woken;

@@ -106,6 +106,7 @@ struct LinkContext {
   const io::TlsContext* tls;  // nullptr without TLS
   std::mt19937_64 random{std::random_device{}()};
   TaskScope scope{loop};
+  std::uint64_t log_ins = 0;  // Each may have changed the `run_id` of a link.
 
   enum CommandFailure : std::uint8_t { refused_by_node, timed_out, protocol_error, overloaded, at_once };
   Counters<5> failures{"armazem_redis_failures_total",
@@ -119,7 +120,6 @@ struct LinkContext {
 
 enum class RequestKind : std::uint8_t {
   normal,
-  asking,  // with ASKING before it
   probe,   // also while the breaker is open
 };
 
@@ -144,8 +144,9 @@ class RedisLink {
   [[nodiscard]] bool breaker_open() const noexcept { return breaker_.open(); }
   // Why it is not healthy, for people.
   [[nodiscard]] const std::string& problem() const noexcept { return problem_; }
-  // Changes whenever the connection breaks. The next one may lead to another process.
-  [[nodiscard]] std::uint64_t connection_number() const noexcept { return connection_number_; }
+  // It names the node's process, which may have loaded old entries at its start. It is nullopt before the first
+  // connection, and empty if the user may not send INFO.
+  [[nodiscard]] const std::optional<std::string>& run_id() const noexcept { return run_id_; }
   [[nodiscard]] MonotonicTime last_used() const noexcept { return last_used_; }
 
   // To be called a few dozen times per second: timeouts, the end of a pause, pings.
@@ -171,6 +172,7 @@ class RedisLink {
   Task<void> run();
   Task<Result<void>> connect();
   Task<Result<void>> log_in();
+  Task<Result<RedisReply>> next_reply();
   Task<void> serve();
   Task<void> send();
   Task<void> receive();
@@ -191,7 +193,7 @@ class RedisLink {
   bool first_attempt_ = true;
   std::string problem_ = "not yet connected";
   int attempts_ = 0;  // to connect, since the last connection
-  std::uint64_t connection_number_ = 0;
+  std::optional<std::string> run_id_;
 
   std::unique_ptr<io::IoHandle> handle_;
   std::unique_ptr<RedisReplyParser> parser_;

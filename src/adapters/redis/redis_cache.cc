@@ -17,9 +17,9 @@ using redis::ClusterClient;
 using redis::KeyCommand;
 using redis::RedisReply;
 
-// ---- leases and replies
+// ---- tokens and replies
 
-// A lease's token holds the time when it was granted in the upper 42 bits (Unix ms, enough for 139 years), and random
+// A fill token holds the time when it was granted in the upper 42 bits (Unix ms, enough for 139 years), and random
 // bits below. So the age of what its reader fills in is known.
 constexpr int token_random_bits = 22;
 
@@ -57,40 +57,45 @@ class RedisCache final : public Cache {
     return cluster_.health;
   }
 
-  Task<Result<CacheLookup>> get(const Key& key, Deadline deadline) override {
+  [[nodiscard]] std::uint64_t layout() const override { return cluster_.healthy_layout; }
+
+  Task<Result<CacheLookup>> get(CacheGeneration generation, const Key& key, OnMiss on_miss,
+                                Deadline deadline) override {
     ClusterClient* const client = client_here();
-    if (client == nullptr) co_return co_await run_at(loops_[0], get(key, deadline));
-    KeyCommand command{.name = name_of(key)};
-    Result<RedisReply> reply = co_await client->call(command, deadline);
+    if (client == nullptr) co_return co_await run_at(loops_[0], get(generation, key, on_miss, deadline));
+    const KeyCommand command{.name = name_of(key)};
+    Result<RedisReply> reply = co_await client->call(generation.layout, command, deadline);
     if (!reply) co_return fail(std::move(reply.error()));
     if (reply->type() == REDIS_REPLY_STRING) {
-      if (auto lookup = usable(*client, command, reply->text())) co_return std::move(*lookup);
+      if (auto lookup = usable(generation, reply->text())) co_return std::move(*lookup);
     } else if (reply->type() == REDIS_REPLY_NIL) {
       gets_[missed].add();
     } else {
       co_return unexpected_reply(*reply);
     }
-    co_return co_await take_lease(*client, std::move(command.name), deadline);
+    if (on_miss == OnMiss::change_nothing) co_return CacheLookup();
+    co_return co_await take_token(*client, generation, key, deadline);
   }
 
-  Task<Result<bool>> fill(const Key& key, const std::optional<Record>& record, Lease lease,
-                          Deadline deadline) override {
+  Task<Result<bool>> fill(CacheGeneration generation, const Key& key, const std::optional<Record>& record,
+                          FillToken token, Deadline deadline) override {
     ClusterClient* const client = client_here();
-    if (client == nullptr) co_return co_await run_at(loops_[0], fill(key, record, lease, deadline));
-    // A clock that was set must not make the record younger, nor older than a lease can get.
+    if (client == nullptr) co_return co_await run_at(loops_[0], fill(generation, key, record, token, deadline));
+    // A clock that was set must not make the record younger, nor older than a token can get.
     const std::uint64_t now_ms = time_.wall_ms();
-    const auto oldest = now_ms - std::min(now_ms, static_cast<std::uint64_t>(cluster_.options.lease_ttl.count()));
-    const std::uint64_t stored_ms = std::clamp(lease.token >> token_random_bits, oldest, now_ms);
+    const auto oldest = now_ms - std::min(now_ms, static_cast<std::uint64_t>(cluster_.options.token_ttl.count()));
+    const std::uint64_t stored_ms = std::clamp(token.bits >> token_random_bits, oldest, now_ms);
     Record absent;
     absent.tombstone = true;
     const Record& found = record ? *record : absent;
     bool stored = false;
     if (const std::int64_t ttl = ttl_ms(*client, found, stored_ms); ttl > 0) {
-      KeyCommand command{.name = name_of(key),
-                         .script = &redis::scripts().fill,
-                         .encoded = {redis::encode_lease(lease.token), redis::encode_entry(found, stored_ms)},
-                         .ttl_ms = ttl};
-      const Result<RedisReply> reply = co_await client->call(command, deadline);
+      const KeyCommand command{.name = name_of(key),
+                               .script = &redis::scripts().fill,
+                               .encoded = {redis::encode_token(token.bits, generation.number),
+                                           redis::encode_entry(found, generation.number, stored_ms)},
+                               .ttl_ms = ttl};
+      const Result<RedisReply> reply = co_await client->call(generation.layout, command, deadline);
       if (!out_of_memory(reply)) {
         const Result<long long> answer = integer_of(reply);
         if (!answer) co_return fail(answer.error());
@@ -102,12 +107,12 @@ class RedisCache final : public Cache {
   }
 
   // All at once: each write puts its command into the pipeline of its shard before it waits. Returns the first error.
-  Task<Result<void>> write(std::span<const CacheWrite> writes, Deadline deadline) override {
+  Task<Result<void>> write(CacheGeneration generation, std::span<const CacheWrite> writes, Deadline deadline) override {
     ClusterClient* const client = client_here();
-    if (client == nullptr) co_return co_await run_at(loops_[0], write(writes, deadline));
+    if (client == nullptr) co_return co_await run_at(loops_[0], write(generation, writes, deadline));
     Result<void> all;
     TaskScope scope(client->loop());
-    for (const CacheWrite& one : writes) scope.spawn(write_one(*client, one, deadline, all));
+    for (const CacheWrite& one : writes) scope.spawn(write_one(*client, generation, one, deadline, all));
     co_await scope.join();
     co_return all;
   }
@@ -121,16 +126,16 @@ class RedisCache final : public Cache {
   [[nodiscard]] std::string name_of(const Key& key) const { return cluster_.options.prefix + key.text(); }
 
   // nullopt: what was found is no entry that may be served.
-  std::optional<CacheLookup> usable(ClusterClient& client, const KeyCommand& command, std::string_view found) {
+  std::optional<CacheLookup> usable(CacheGeneration generation, std::string_view found) {
     const redis::EntryHead head = redis::read_head(found);
-    if (head.format == redis::EntryFormat::lease) {
+    if (head.format == redis::EntryFormat::token) {
       gets_[missed].add();
-      if (!client.is_current(command, head.epoch)) return std::nullopt;
-      leases_[false].add();  // another reader is loading the key
+      if (head.generation != generation.number) return std::nullopt;
+      tokens_[false].add();  // another reader is loading the key
       return CacheLookup();
     }
-    if (head.format == redis::EntryFormat::entry && !client.is_current(command, head.epoch)) {
-      gets_[other_epoch].add();
+    if (head.format == redis::EntryFormat::entry && head.generation != generation.number) {
+      gets_[other_generation].add();
       return std::nullopt;
     }
     auto entry = redis::decode_entry(found);
@@ -146,64 +151,58 @@ class RedisCache final : public Cache {
     return lookup;
   }
 
-  Task<Result<CacheLookup>> take_lease(ClusterClient& client, std::string name, Deadline deadline) {
-    const Lease lease{time_.wall_ms() << token_random_bits | client.random()() >> (64 - token_random_bits)};
-    KeyCommand command{.name = std::move(name),
-                       .script = &redis::scripts().lease,
-                       .encoded = {redis::encode_lease(lease.token)},
-                       .ttl_ms = cluster_.options.lease_ttl.count()};
-    Result<RedisReply> reply = co_await client.call(command, deadline);
+  Task<Result<CacheLookup>> take_token(ClusterClient& client, CacheGeneration generation, const Key& key,
+                                       Deadline deadline) {
+    const FillToken token{time_.wall_ms() << token_random_bits | client.random()() >> (64 - token_random_bits)};
+    const KeyCommand command{.name = name_of(key),
+                             .script = &redis::scripts().take_token,
+                             .encoded = {redis::encode_token(token.bits, generation.number)},
+                             .ttl_ms = cluster_.options.token_ttl.count()};
+    Result<RedisReply> reply = co_await client.call(generation.layout, command, deadline);
     if (!reply) co_return fail(std::move(reply.error()));
     if (reply->type() == REDIS_REPLY_INTEGER) {
       const bool granted = reply->integer() == 1;
-      leases_[granted].add();
+      tokens_[granted].add();
       CacheLookup lookup;
-      if (granted) lookup.lease = lease;
+      if (granted) lookup.token = token;
       co_return lookup;
     }
     if (reply->type() != REDIS_REPLY_STRING) co_return unexpected_reply(*reply);
     // Another reader has filled it since the GET.
-    if (auto lookup = usable(client, command, reply->text())) co_return std::move(*lookup);
-    // Not a miss without a lease: that would promise that another reader is loading the key.
+    if (auto lookup = usable(generation, reply->text())) co_return std::move(*lookup);
+    // Not a miss without a token: that would promise that another reader is loading the key.
     co_return fail(ErrorCode::unavailable, "redis: what is cached for the key cannot be used");
   }
 
-  Task<void> write_one(ClusterClient& client, const CacheWrite& write, Deadline deadline, Result<void>& all) {
-    const Result<long long> done = co_await store(client, write, deadline);
-    if (!done) {
-      if (all) all = fail(done.error());
-      co_return;
+  Task<void> write_one(ClusterClient& client, CacheGeneration generation, const CacheWrite& write, Deadline deadline,
+                       Result<void>& all) {
+    KeyCommand command = command_of(client, generation, write);
+    Result<RedisReply> reply = co_await client.call(generation.layout, command, deadline);
+    if (out_of_memory(reply)) {  // An older entry must go even when the new one cannot be stored.
+      command = removal_of(write.key);
+      reply = co_await client.call(generation.layout, command, deadline);
     }
-    if (*done == 2) puts_[put_removed].add();
-    if (*done == 1) puts_[put_stored].add();
-    if (*done == 0 && write.mode != CacheWrite::Mode::remove_older) puts_[put_older].add();
+    const Result<long long> done = integer_of(reply);
+    if (done) {
+      puts_[*done == 0 ? put_older : *done == 1 && !command.removes ? put_stored : put_removed].add();
+    } else if (all) {
+      all = fail(done.error());
+    }
   }
 
-  // Returns what the script returned.
-  Task<Result<long long>> store(ClusterClient& client, const CacheWrite& write, Deadline deadline) {
-    const redis::RedisScripts& scripts = redis::scripts();
-    if (write.mode != CacheWrite::Mode::remove_older) {
-      const std::uint64_t now_ms = time_.wall_ms();
-      const std::uint64_t stored_ms =
-          now_ms - std::min(now_ms, static_cast<std::uint64_t>(write.age(time_.now()).count()));
-      if (const std::int64_t ttl = ttl_ms(client, write.record, stored_ms); ttl > 0) {
-        KeyCommand command{.name = name_of(write.key),
-                           .script = write.mode == CacheWrite::Mode::put ? &scripts.put : &scripts.replace,
-                           .encoded = {redis::encode_entry(write.record, stored_ms)},
-                           .ttl_ms = ttl};
-        const Result<RedisReply> reply = co_await client.call(command, deadline);
-        if (!out_of_memory(reply)) co_return integer_of(reply);
-      }
-    }
-    // An older entry must go even when the new one cannot be stored.
-    Record absent;
-    absent.tombstone = true;
-    absent.version = write.record.version;
-    KeyCommand command{
-        .name = name_of(write.key), .script = &scripts.replace, .encoded = {redis::encode_entry(absent, 0)}};
-    const Result<RedisReply> reply = co_await client.call(command, deadline);
-    co_return integer_of(reply);
+  KeyCommand command_of(ClusterClient& client, CacheGeneration generation, const CacheWrite& write) {
+    if (!write.record) return removal_of(write.key);
+    const std::uint64_t now_ms = time_.wall_ms();
+    const auto age_ms = static_cast<std::uint64_t>(write.age(time_.now()).count());
+    const std::uint64_t stored_ms = now_ms - std::min(now_ms, age_ms);
+    const std::int64_t ttl = ttl_ms(client, *write.record, stored_ms);
+    if (ttl <= 0) return removal_of(write.key);
+    return {.name = name_of(write.key),
+            .script = &redis::scripts().replace,
+            .encoded = {redis::encode_entry(*write.record, generation.number, stored_ms)},
+            .ttl_ms = ttl};
   }
+  [[nodiscard]] KeyCommand removal_of(const Key& key) const { return {.name = name_of(key), .removes = true}; }
 
   // How long an entry may live that was stored at that time; zero or less: it must not be cached. 80 to 100 % of what
   // the ttl promises, so that entries that were stored together do not expire together.
@@ -225,17 +224,20 @@ class RedisCache final : public Cache {
   io::LoopGroup& loops_;
   const TimeSource& time_;
 
-  enum GetResult : std::uint8_t { got_value, got_negative, missed, other_epoch, damaged };
+  enum GetResult : std::uint8_t { got_value, got_negative, missed, other_generation, damaged };
   Counters<5> gets_{"armazem_redis_gets_total",
                     "Lookups by what was found.",
                     "result",
-                    {"value", "negative", "miss", "other-epoch", "damaged"}};
+                    {"value", "negative", "miss", "other-generation", "damaged"}};
   // Indexed by a bool.
-  Counters<2> leases_{"armazem_redis_leases_total", "Leases asked for after a miss.", "result", {"held", "granted"}};
+  Counters<2> tokens_{
+      "armazem_redis_leases_total", "Fill tokens asked for after a miss.", "result", {"held", "granted"}};
   Counters<2> fills_{"armazem_redis_fills_total", "Fills after a read of the store.", "result", {"refused", "stored"}};
   enum PutResult : std::uint8_t { put_stored, put_older, put_removed, put_too_large };
-  Counters<4> puts_{
-      "armazem_redis_puts_total", "Puts after a write.", "result", {"stored", "older", "removed", "too-large"}};
+  Counters<4> puts_{"armazem_redis_puts_total",
+                    "Updates after a write; 'older' includes those that found no entry.",
+                    "result",
+                    {"stored", "older", "removed", "too-large"}};
 
   redis::ClusterState cluster_;
   std::vector<std::unique_ptr<ClusterClient>> clients_;  // one per loop

@@ -1,11 +1,10 @@
 // The cache on a Redis Cluster or a single server. Each I/O loop has its own connections, so a request takes no lock
 // and keeps its thread.
 //
-// One string per key holds an entry or a lease (entry.h). Readers ignore entries of another config epoch of the shard's
-// primary: a failover may bring back an older state, which must never be served (docs/adr/0009).
+// One string per key holds an entry or a fill token (entry.h). A command goes only to the node that served its key when
+// its generation began (cluster.h).
 //
 // A hit is at most `ttl` old, counted from when the record was written to the store, or from before it was read there.
-// A primary that is cut off can still answer clients on its side, until it notices after the cluster's node timeout.
 #pragma once
 
 #include <chrono>
@@ -31,7 +30,7 @@ struct RedisOptions {
   std::string prefix = "armazem:";
 
   std::chrono::milliseconds ttl{60'000};  // of an entry; jitter only shortens it
-  std::chrono::milliseconds lease_ttl{2'000};  // how long a reader that died keeps others from filling
+  std::chrono::milliseconds token_ttl{2'000};  // how long a reader that died keeps others from filling
   std::size_t entry_bytes_max = std::size_t{1} << 20;  // larger values are not cached
 
   std::chrono::milliseconds command_timeout{100};  // a connection that takes longer to answer is closed

@@ -18,6 +18,8 @@ std::string_view info_field(std::string_view info, std::string_view name) {
 
 bool is_single_server(std::string_view info) { return info_field(info, "cluster_enabled") == "0"; }
 
+std::string_view run_id_of(std::string_view info) { return info_field(info, "run_id"); }
+
 Result<std::uint64_t> epoch_of_single_server(std::string_view info) {
   constexpr std::size_t digits = 16;
   constexpr int hexadecimal = 16;

@@ -9,6 +9,8 @@
 namespace armazem::redis {
 
 [[nodiscard]] bool is_single_server(std::string_view info);
+// Returns the random name that the server's process has drawn at its start.
+[[nodiscard]] std::string_view run_id_of(std::string_view info);
 
 // The epoch of a single server: the first 64 bits of its replication id. That changes with every start and promotion,
 // which are the events that can bring back old entries. unavailable: it is a replica, or does not say.

@@ -221,7 +221,7 @@ class BatchRun {
       refuse(place, *problem);
       co_return;
     }
-    const ReadRequest how{request_.read.strong, written_[key.text()]};
+    const ReadRequest how{request_.read.strong, written_[key.text()], request_.read.max_stale};
     Result<ReadAnswer> found = co_await services_.reader->read(key, how, deadline_);
     if (has_head(found)) found = co_await assemble(services_, request_, key, *found->record, deadline_);
     if (has_head(found)) {

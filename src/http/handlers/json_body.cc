@@ -636,7 +636,8 @@ void append_entry_members(std::string& out, std::string_view key, const Record& 
   const Value& value = record.value;
   const bool is_head = value.form == ValueForm::paged;
   out.append(",\"size\":").append(std::to_string(is_head ? flat_size_in_head(value.bytes) : value_bytes));
-  append_json_member(out, "content_type", record.value.content_type);
+  const auto relabelled = value.form == ValueForm::bytes ? std::nullopt : relabelled_as_utf8(value.bytes, value.content_type);
+  append_json_member(out, "content_type", relabelled ? *relabelled : value.content_type);
   if (record.expires_at_ms) append_json_member(out, "expires_at", rfc3339(*record.expires_at_ms));
   if (form == EntryValue::left_out || is_head) {
     const Shape shape = shape_of(value.content_type);

@@ -326,7 +326,7 @@ Task<std::optional<Problem>> count_or_delete_keys(const Services& services, Requ
   ListRequest rest = list_request(request.list);
   rest.entries_max = deletes ? deletes_at_once : limits::scan_entries_max;
   rest.keys_only = true;
-  rest.with_expired = deletes;
+  rest.is_for_deleting = deletes;
   Step step;
   step.client = request.client;
   TaskScope deleting(co_await this_executor());

@@ -6,6 +6,7 @@
 
 #include "core/text.h"
 #include "http/handlers/collections.h"
+#include "http/protocol/charsets.h"
 #include "http/protocol/field_values.h"
 #include "http/protocol/spellings.h"
 #include "http/server/access.h"
@@ -107,8 +108,12 @@ std::optional<Problem> answer_record(const Request& request, ReadAnswer& answer,
   add_record_headers(answer, response);
   // A stored page must not run scripts with the rights of this origin.
   response.headers.append("Content-Security-Policy: sandbox\r\nAccept-Ranges: bytes\r\n");
+  Value& value = record.value;
+  if (value.form != ValueForm::bytes) {
+    if (auto type = relabelled_as_utf8(value.bytes, value.content_type)) value.content_type = std::move(*type);
+  }
   if (auto problem = answer_bytes(request, record, response)) return problem;
-  add_content_headers(request, record.value.content_type, record.version, response);
+  add_content_headers(request, value.content_type, record.version, response);
   return std::nullopt;
 }
 
@@ -223,8 +228,8 @@ void add_json_headers(const Request& request, const ReadAnswer& answer, Response
 Task<std::optional<Problem>> read_value(const Services& services, Request& request, Response& response) {
   if (request.has_collection_query) return read_members(services, request, response);
   const Deadline deadline = Deadline::after(request.begun, services.store_timeout);
-  Task<Result<ReadAnswer>> found =
-      services.reader->read(*request.key, {request.read.strong, request.read.at_least}, deadline);
+  const ReadRequest how{request.read.strong, request.read.at_least, request.read.max_stale};
+  Task<Result<ReadAnswer>> found = services.reader->read(*request.key, how, deadline);
   if (!found.ready()) return answer_later(services, std::move(found), request, response);
   Result<ReadAnswer> ready = found.take_ready();
   if (has_head(ready)) return answer_later(services, Task<Result<ReadAnswer>>(std::move(ready)), request, response);

@@ -93,6 +93,14 @@ bool declares_other_text(std::string_view bytes, std::string_view content_type) 
   return is_wide_charset(text->charset) || !std::ranges::all_of(bytes, is_ascii);
 }
 
+std::optional<std::string> relabelled_as_utf8(std::string_view bytes, std::string_view content_type) {
+  if (!declares_other_text(bytes, content_type)) return std::nullopt;
+  const auto media = parse_media_type(content_type);
+  if (!media || !media->charset) return std::nullopt;
+  const auto at = static_cast<std::size_t>(media->charset->data() - content_type.data());
+  return std::string(content_type).replace(at, media->charset->size(), "utf-8");
+}
+
 std::optional<EncodedText> declared_text(std::string_view bytes, std::string_view content_type) {
   const auto media = parse_media_type(content_type);
   if (!media || !is_text_type(*media)) return std::nullopt;

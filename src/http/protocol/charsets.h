@@ -24,6 +24,9 @@ struct EncodedText {
 // Whether the Content-Type gives these bytes another meaning than UTF-8 would.
 [[nodiscard]] bool declares_other_text(std::string_view bytes, std::string_view content_type);
 
+// For bytes that are known to be UTF-8: returns a Content-Type that says so, or nullopt if this one does.
+[[nodiscard]] std::optional<std::string> relabelled_as_utf8(std::string_view bytes, std::string_view content_type);
+
 // A byte order mark decides, then the Content-Type. nullopt: the type is not one of text, or its charset is unknown.
 [[nodiscard]] std::optional<EncodedText> declared_text(std::string_view bytes, std::string_view content_type);
 

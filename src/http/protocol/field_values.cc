@@ -237,6 +237,18 @@ bool asks_past_caches(std::string_view cache_control) {
   return list_has(cache_control, "no-cache") || list_has(cache_control, "max-age=0");
 }
 
+std::optional<std::chrono::seconds> accepted_staleness(std::string_view cache_control) {
+  constexpr std::string_view directive = "max-stale=";
+  while (!cache_control.empty()) {
+    const std::string_view piece = next_piece(cache_control, ',');
+    if (equal_ignoring_case(piece, "max-stale")) return std::chrono::seconds::max();
+    if (!equal_ignoring_case(piece.substr(0, directive.size()), directive)) continue;
+    const auto seconds = parse_digits<std::uint32_t>(unquote(piece.substr(directive.size())));
+    if (seconds) return std::chrono::seconds(*seconds);
+  }
+  return std::nullopt;
+}
+
 ByteRange find_range(std::string_view header, std::size_t size) noexcept {
   using Kind = ByteRange::Kind;
   constexpr std::string_view unit = "bytes=";

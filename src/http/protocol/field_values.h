@@ -1,6 +1,7 @@
 // The values of the headers that we understand, each parsed strictly by its RFC, and the dates that we write.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -79,6 +80,8 @@ struct Preferences {
 
 // RFC 9111, section 5.2.1.4: the client wants an answer that does not come from a cache, by no-cache or max-age=0.
 [[nodiscard]] bool asks_past_caches(std::string_view cache_control);
+// RFC 9111, section 5.2.1.2: returns the age up to which the client accepts an answer that may be stale.
+[[nodiscard]] std::optional<std::chrono::seconds> accepted_staleness(std::string_view cache_control);
 
 // A range of bytes (RFC 9110, section 14).
 struct ByteRange {

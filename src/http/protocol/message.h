@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -121,6 +122,7 @@ inline constexpr std::size_t route_count = 20;
 struct ReadHeaders {
   bool strong = false;  // Cache-Control: no-cache
   Version at_least;     // Armazem-Min-Version; nil: none given
+  std::optional<std::chrono::seconds> max_stale;  // Cache-Control: max-stale
 };
 
 struct ListQuery {

@@ -86,6 +86,12 @@ std::optional<Problem> check_token(const RequestHead& head, HybridClock& clock, 
   return std::nullopt;
 }
 
+void read_cache_control(Request& request) {
+  const std::string_view directives = request.head.header(Header::cache_control).value_or("");
+  request.read.strong = asks_past_caches(directives);
+  request.read.max_stale = accepted_staleness(directives);
+}
+
 std::optional<Problem> check_read(Request& request, HybridClock& clock) {
   // The server's pages may run scripts of their own origin, and stored values have the same origin.
   const std::string_view use = request.head.header(Header::sec_fetch_dest).value_or("");
@@ -102,7 +108,7 @@ std::optional<Problem> check_read(Request& request, HybridClock& clock) {
   if (unmodified_since && !parse_http_date(*unmodified_since)) {
     return Problem{"etag-invalid", "If-Unmodified-Since needs a date as Last-Modified has it"};
   }
-  request.read.strong = asks_past_caches(request.head.header(Header::cache_control).value_or(""));
+  read_cache_control(request);
   return check_token(request.head, clock, request.read.at_least);
 }
 
@@ -195,7 +201,7 @@ std::optional<Problem> admit_batch(Request& request, Right, HybridClock& clock) 
   if (request.head.header(Header::armazem_ttl)) {
     return Problem{"ttl-invalid", "the times to live of a batch stand in its operations: ttl"};
   }
-  request.read.strong = asks_past_caches(request.head.header(Header::cache_control).value_or(""));
+  read_cache_control(request);
   // An API key that may only read sends no values.
   if (request.identity.key && !request.identity.key->allows_somewhere(Right::write) &&
       !request.identity.key->allows_somewhere(Right::admin)) {

@@ -235,6 +235,11 @@ TEST_F(RouterTest, LevelsOfReads) {
     EXPECT_FALSE(read("Cache-Control: " + std::string(value) + "\r\n").strong) << value;
   }
   EXPECT_FALSE(read("").strong);
+  EXPECT_EQ(read("Cache-Control: Max-Stale\r\n").max_stale, std::chrono::seconds::max());
+  EXPECT_EQ(read("Cache-Control: no-transform, max-stale=5\r\n").max_stale, std::chrono::seconds(5));
+  for (const char* value : {"", "max-age=5", "max-stale=", "max-stale=-1", "max-stalex"}) {
+    EXPECT_FALSE(read("Cache-Control: " + std::string(value) + "\r\n").max_stale.has_value()) << value;
+  }
   EXPECT_TRUE(read("").at_least.is_nil());
   const Version seen = Version::make(Tick::from_ms(time_.wall_ms()), OpId(7));
   const ReadHeaders both = read("Armazem-Min-Version: " + seen.text() + "\r\nCache-Control: no-cache\r\n");

@@ -124,7 +124,7 @@ Task<void> Planner::plan_script(const Command& command, Request request, Run& ru
     }
     found = co_await call_store(session_, [&](Deadline until) { return scripts.add(owner, given, until); });
   }
-  if (!found) co_return refuse(&command, store_error(session_, found.error()), run);
+  if (!found) co_return refuse(&command, store_error(found.error()), run);
   if (!*found) co_return accept({&command, {}, nullptr, "NOSCRIPT No matching script. Please use EVAL."}, run);
   accept({&command, std::move(request), std::move(*found)}, run);
 }

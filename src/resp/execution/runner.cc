@@ -352,7 +352,7 @@ Task<bool> Runner::wait_for_store(Advance& state, const Error& failure) {
   progress.closes = closes_at(session_, failure.code);
   // Libraries connect again if they get no answer. A client that has only closed its sending side needs one.
   const bool is_silent = progress.closes && ((session_.ending && !session_.presence.has_gone()) || is_unknown);
-  if (!is_silent) run.refuse(store_error(session_, failure), state.out);
+  if (!is_silent) run.refuse(store_error(failure), state.out);
   co_return false;
 }
 

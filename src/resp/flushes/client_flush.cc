@@ -30,7 +30,7 @@ Task<Result<std::size_t>> next_flush_step(Session& session, PagedFlush& flush) {
 }  // namespace
 
 void refuse_flush(Session& session, const Error& error, Reply& reply) {
-  reply.error(store_error(session, error));
+  reply.error(store_error(error));
   if (!closes_at(session, error.code)) return;
   session.presence.note_gone(false);
   session.outlet->end_after_answers();

@@ -153,7 +153,7 @@ Task<Result<void>> PagedFlush::list_page(Deadline deadline) {
   request.prefix = range.first;
   request.after = position_;
   request.entries_max = limits::scan_entries_max;
-  request.keys_only = request.with_expired = true;
+  request.keys_only = request.is_for_deleting = true;
   Result<ListPage> page = co_await lister_.page(std::move(request), deadline);
   if (!page) co_return fail(std::move(page.error()));
   for (ScanEntry& entry : page->entries) {

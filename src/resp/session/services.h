@@ -48,7 +48,6 @@ struct Services {
   TimeLimits script_time = {};
   bool may_flush_database_0 = false;
   MarkRestorePoint mark_restore_point = nullptr;
-  bool shows_outage_as_restart = false;
   const FlushRelay* flush_relay = nullptr;  // Only a SQL store has one.
   Broker* broker = nullptr;  // It must be set before the first command.
   Introspection* introspection = nullptr;  // It must be set before the first connection.

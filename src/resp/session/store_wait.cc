@@ -44,14 +44,14 @@ Task<bool> StoreWait::pause_after(ErrorCode failure) {
   co_return until_ == RetryUntil::deadline || is_still_wanted(*session_);
 }
 
-std::string store_error(const Session& session, const Error& error) {
+std::string store_error(const Error& error) {
   if (error.code == ErrorCode::outcome_unknown) return "ERR the command may or may not take effect: " + error.message;
   if (error.code == ErrorCode::data_damaged || error.code == ErrorCode::internal) return "ERR " + error.message;
-  return (is_outage(error.code) && session.services.shows_outage_as_restart ? "LOADING " : "TRYAGAIN ") + error.message;
+  return (is_outage(error.code) ? "LOADING " : "TRYAGAIN ") + error.message;
 }
 
 bool closes_at(const Session& session, ErrorCode failure) noexcept {
-  if (failure == ErrorCode::outcome_unknown) return session.services.shows_outage_as_restart;
+  if (failure == ErrorCode::outcome_unknown) return true;
   return is_outage(failure) && !is_still_wanted(session);
 }
 

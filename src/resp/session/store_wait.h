@@ -58,7 +58,7 @@ std::invoke_result_t<StoreCall, Deadline> call_store(const Session& session, Sto
 }
 
 // Returns the answer of a command that waits no longer. TRYAGAIN and LOADING mean that it has had no effect.
-[[nodiscard]] std::string store_error(const Session& session, const Error& error);
+[[nodiscard]] std::string store_error(const Error& error);
 // Returns true if no later command of the connection may run.
 [[nodiscard]] bool closes_at(const Session& session, ErrorCode failure) noexcept;
 

@@ -33,7 +33,7 @@ TEST_F(StoreWaitTest, SoDoCommandsWithTheirOwnCallsToTheStore) {
 
 TEST_F(StoreWaitTest, TheWaitEndsAtTheDeadline) {
   take_store_down();
-  EXPECT_EQ(client_.ask("GET n"), "-TRYAGAIN down\r\n");
+  EXPECT_EQ(client_.ask("GET n"), "-LOADING down\r\n");
 }
 
 TEST_F(StoreWaitTest, TheWriteOfAClientThatHasClosedIsNotRepeated) {
@@ -52,8 +52,7 @@ TEST_F(StoreWaitTest, NoFurtherWriteBeginsWhenTheClientHasGivenUp) {
   EXPECT_EQ(other_.ask_in_turn({"SELECT 1", "GET a"}), bulk_of("1"));
 }
 
-TEST_F(StoreWaitTest, AnOutageCanLookLikeARestart) {
-  services_.shows_outage_as_restart = true;
+TEST_F(StoreWaitTest, AnOutageLooksLikeARestart) {
   store_.lose_answers(1);
   std::string out;
   EXPECT_TRUE(client_.advance(client_.plan_all({"INCR n"}), out).closes);

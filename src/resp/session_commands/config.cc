@@ -115,7 +115,7 @@ Task<std::optional<std::string>> change_settings(Session& session, SettingValues
   const SettingValues before = settings.values();
   const Result<void> done =
       co_await call_store(session, [&](Deadline until) { return settings.change(changed, until); }, retry);
-  if (!done) co_return store_error(session, done.error());
+  if (!done) co_return store_error(done.error());
   for (const auto& [name, value] : changed) {
     if (before.contains(name) || name == notification_setting || name == timeout_setting) continue;
     log::info("this setting of CONFIG SET has no effect here", {{"setting", name}});

@@ -26,7 +26,7 @@ KeyPages::KeyPages(Session& session, Options options)
           permitted_prefixes(session.identity.api_key(), options_.wanted, options_.database, options_.beginning)) {
   request_.entries_max = limits::scan_entries_max;
   request_.keys_only = true;
-  request_.with_expired = options_.wanted == needs::removal;
+  request_.is_for_deleting = options_.wanted == needs::removal;
   request_.read_bytes_max = options_.read_bytes_max;
   request_.moment = options_.moment;
   go_on_after(options_.position);

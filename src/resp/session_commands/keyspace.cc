@@ -112,7 +112,7 @@ Task<void> scan(Session& session, Arguments arguments, Reply& reply) {
   if (!options || !is_usable_pattern(options->pattern, reply)) co_return;
   if (!session.identity.may_somewhere(Right::read, "scan")) co_return reply.error(no_permission_for_key);
   const Result<std::string> after = co_await position_of(session, *given);
-  if (!after) co_return reply.error(store_error(session, after.error()));
+  if (!after) co_return reply.error(store_error(after.error()));
   KeyPages::Options page{session.database, needs::sight, literal_beginning(options->pattern), *after};
   // Programs may read only the first page, so large values do not end it.
   if (*given == 0) page.read_bytes_max = std::numeric_limits<std::size_t>::max();
@@ -120,13 +120,13 @@ Task<void> scan(Session& session, Arguments arguments, Reply& reply) {
   // Some programs scan only once, with a large COUNT. Those that follow the cursor rely on the pages of 0.5.0.
   const std::size_t count = *given == 0 ? options->count.value_or(0) : 0;
   const Result<Walked> found = co_await scan_pages(session, pages, *options, count);
-  if (!found) co_return reply.error(store_error(session, found.error()));
+  if (!found) co_return reply.error(store_error(found.error()));
   const std::uint64_t cursor = found->is_complete ? 0 : cursor_at(found->position);
   Result<void> kept;
   if (cursor != 0) kept = co_await keep_cursor(session, cursor, found->position);
   if (*given != 0 && after->empty()) {
     // Processes that cannot share their cursors would begin again for ever.
-    if (!kept && !session.services.is_alone) co_return reply.error(store_error(session, kept.error()));
+    if (!kept && !session.services.is_alone) co_return reply.error(store_error(kept.error()));
     log_first_restart();
   }
   reply.array(2);
@@ -179,7 +179,7 @@ Task<void> keys(Session& session, Arguments arguments, Reply& reply) {
   if (!session.identity.may_somewhere(Right::read, "keys")) co_return reply.error(no_permission_for_key);
   const Walk walk{.pattern = arguments[1], .keeps_names = true};
   const Result<Walked> walked = co_await walk_keys(session, walk);
-  if (!walked) co_return reply.error(store_error(session, walked.error()));
+  if (!walked) co_return reply.error(store_error(walked.error()));
   if (!walked->is_complete) {
     co_return reply.error(note_refusal("ERR too many keys for KEYS within --memory-budget; use SCAN"));
   }
@@ -190,7 +190,7 @@ Task<void> dbsize(Session& session, Arguments /*arguments*/, Reply& reply) {
   if (!session.identity.may_somewhere(Right::read, "dbsize")) co_return reply.error(no_permission_for_key);
   const Walk walk;
   const Result<Walked> walked = co_await walk_keys(session, walk);
-  if (!walked) co_return reply.error(store_error(session, walked.error()));
+  if (!walked) co_return reply.error(store_error(walked.error()));
   if (!walked->is_complete) {
     co_return reply.error("ERR too many keys to count in time; there are at least " + std::to_string(walked->count));
   }
@@ -223,7 +223,7 @@ Task<void> randomkey(Session& session, Arguments /*arguments*/, Reply& reply) {
   for (int page = 0; page < pages_max; page += drawn ? 1 : 0) {
     KeyPages pages(session, {.database = session.database, .position = position, .read_bytes_max = page_bytes_max});
     auto found = co_await pages.next("*");
-    if (!found) co_return reply.error(store_error(session, found.error()));
+    if (!found) co_return reply.error(store_error(found.error()));
     for (KeyPages::Found& one : *found) {
       if (random() % ++seen == 0) drawn = std::move(one.name);
     }

@@ -80,7 +80,7 @@ Task<std::optional<std::string>> add_subscriptions(Session& session, Subscriptio
     const Result<void> listening =
         co_await call_store(session, [&](Deadline until) { return session.services.feed.ready(until); });
     co_await session.services.broker->catch_up(session.shares.loop_index());
-    if (!listening) co_return store_error(session, listening.error());
+    if (!listening) co_return store_error(listening.error());
     const MonotonicTime begun = MonotonicClock::now();
     const bool is_subscribed = session.subscriber->subscribe(kind, names, word);
     const bool may_wait = !is_subscribed && session.subscriber->may_fit_later(kind, names);
@@ -141,7 +141,7 @@ Task<void> pubsub_numsub(Session& session, Arguments arguments, Reply& reply) {
   if (!check_subscriptions(session, kind, channels, "pubsub", reply)) co_return;
   const Result<std::vector<std::uint64_t>> counts = co_await call_store(
       session, [&](Deadline until) { return session.services.broker->counts().count(kind, channels, until); });
-  if (!counts) co_return reply.error(store_error(session, counts.error()));
+  if (!counts) co_return reply.error(store_error(counts.error()));
   reply.array(2 * channels.size());
   for (std::size_t i = 0; i < channels.size(); ++i) {
     reply.bulk(channels[i]);
@@ -168,7 +168,7 @@ Task<void> pubsub_channels(Session& session, Arguments arguments, Reply& reply) 
   const Deadline deadline = session.deadline();
   Result<std::vector<std::string>> names =
       co_await call_store(session, [&](Deadline until) { return session.services.broker->counts().list(kind, until); });
-  if (!names) co_return reply.error(store_error(session, names.error()));
+  if (!names) co_return reply.error(store_error(names.error()));
   spend_turn_on_names(session, names->size());
   std::vector<std::string> shown;
   std::size_t work = 0;
@@ -192,7 +192,7 @@ Task<void> pubsub_numpat(Session& session, Arguments /*arguments*/, Reply& reply
   const Result<std::vector<std::string>> patterns = co_await call_store(session, [&](Deadline until) {
     return session.services.broker->counts().list(SubscriptionKind::pattern, until);
   });
-  if (!patterns) co_return reply.error(store_error(session, patterns.error()));
+  if (!patterns) co_return reply.error(store_error(patterns.error()));
   spend_turn_on_names(session, patterns->size());
   reply.integer(patterns->size());
 }

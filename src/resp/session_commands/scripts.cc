@@ -40,7 +40,7 @@ Task<void> script_load(Session& session, Arguments arguments, Reply& reply) {
   const Result<ScriptStore::Found> added = co_await call_store(session, [&](Deadline until) {
     return session.services.scripts.add(std::string(session.identity.owner()), script, until);
   });
-  added ? reply.bulk((*added)->sha) : reply.error(store_error(session, added.error()));
+  added ? reply.bulk((*added)->sha) : reply.error(store_error(added.error()));
 }
 
 Task<void> script_exists(Session& session, Arguments arguments, Reply& reply) {
@@ -54,7 +54,7 @@ Task<void> script_exists(Session& session, Arguments arguments, Reply& reply) {
     const Result<ScriptStore::Found> found = co_await call_store(session, [&](Deadline until) {
       return session.services.scripts.find(std::string(session.identity.owner()), in_lower_case(sha), until);
     });
-    if (!found) co_return reply.error(store_error(session, found.error()));
+    if (!found) co_return reply.error(store_error(found.error()));
     known.push_back(*found != nullptr);
   }
   reply.array(known.size());
@@ -66,7 +66,7 @@ Task<void> script_flush(Session& session, Arguments arguments, Reply& reply) {
   const Result<void> flushed = co_await call_store(session, [&](Deadline until) {
     return session.services.scripts.flush(std::string(session.identity.owner()), until);
   });
-  flushed ? reply.ok() : reply.error(store_error(session, flushed.error()));
+  flushed ? reply.ok() : reply.error(store_error(flushed.error()));
 }
 
 // Unlike Redis, it also ends a script that has written, because the writes can be undone.
@@ -79,7 +79,7 @@ Task<void> script_kill(Session& session, Arguments /*arguments*/, Reply& reply) 
   if (!*killed && !services.is_alone) {
     killed = co_await RunningScripts::kill_elsewhere(services.transactor, std::move(owner), session.deadline());
   }
-  if (!killed) co_return reply.error(store_error(session, killed.error()));
+  if (!killed) co_return reply.error(store_error(killed.error()));
   if (!*killed) co_return reply.error("NOTBUSY No scripts in execution right now.");
   session.identity.log_operation("script kill");
   reply.ok();

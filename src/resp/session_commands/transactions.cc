@@ -42,7 +42,7 @@ Task<std::optional<std::string>> watch_slice(Session& session, Arguments names) 
   const MonotonicTime since = MonotonicClock::now();
   const Result<std::vector<Observation>> seen =
       co_await call_store(session, [&](Deadline until) { return observe(session.services.transactor, keys, until); });
-  if (!seen) co_return store_error(session, seen.error());
+  if (!seen) co_return store_error(seen.error());
   const MonotonicTime observed = MonotonicClock::now();
   for (std::size_t i = 0; i < keys.size(); ++i) {
     session.multi.watch({std::move(keys[i].key), (*seen)[i].version, (*seen)[i].live, since});

@@ -77,7 +77,7 @@ Task<std::optional<std::string>> turn_tracking_on(Session& session, const Tracki
   const FeedDemand demand(session.services.feed);
   const Result<void> listening =
       co_await call_store(session, [&](Deadline until) { return session.services.feed.ready(until); });
-  if (!listening) co_return store_error(session, listening.error());
+  if (!listening) co_return store_error(listening.error());
   if (options.redirect == 0) co_return start_tracker(session, session.tracker, options, inbox_of(session));
 
   Redirects& redirects = session.services.tracking->redirects;
@@ -85,7 +85,7 @@ Task<std::optional<std::string>> turn_tracking_on(Session& session, const Tracki
   if (!target) {
     if (session.services.is_alone) co_return std::string(no_redirect_target);
     const Result<bool> is_served = co_await redirects.ask_others(session, options);
-    if (!is_served) co_return store_error(session, is_served.error());
+    if (!is_served) co_return store_error(is_served.error());
     if (!*is_served) co_return std::string(no_redirect_target) + "; on a cluster, it must send SUBSCRIBE first";
   }
   co_return start_tracker(session, session.tracker, options, std::move(target));

@@ -13,9 +13,9 @@
 namespace armazem::checker {
 namespace {
 
-constexpr std::array<std::string_view, 16> names{
+constexpr std::array<std::string_view, 17> names{
     "none",          "malformed",        "invented-value", "failed-write-seen", "read-from-future", "version-mismatch",
-    "version-order", "not-linearizable", "session-stale",  "cache-stale",       "lost-write",       "applied-twice",
+    "version-order", "not-linearizable", "session-stale", "old-read", "cache-stale",       "lost-write",       "applied-twice",
     "unresolved",    "diverged",         "accepted-order", "timed-out"};
 static_assert(names.size() == static_cast<std::size_t>(Violation::timed_out) + 1);
 

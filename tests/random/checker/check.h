@@ -4,7 +4,8 @@
 //                     comparison of versions with real time (version_check.h)
 //   sessions          a read that names a version sees nothing older: read-your-writes and monotonic reads for clients
 //                     that carry it along
-//   staleness         a cached read sees nothing that was replaced longer ago than the time to live
+//   plain reads       a cached read sees nothing that an acknowledged write had replaced before it began
+//   staleness         no read sees what was replaced longer ago than the time to live
 //   validity          every value that is read was written, by a write that did not fail, and under its version
 //   accepted writes   one that gets a 202 is newer than all that were answered before it began (accepted_order.h)
 //   the end           every acknowledged write is in the store or under a newer one; every accepted one was decided;
@@ -52,7 +53,8 @@ enum class Violation : std::uint8_t {
   version_order,  // versions contradict real time: a stale strong read, or a write under one that was there before
   not_linearizable,  // no order of the operations explains the answers
   session_stale,  // a session read older than the version it asked for
-  cache_stale,  // a cached read older than the time to live allows
+  old_read,  // a plain read older than an acknowledged write
+  cache_stale,  // a read older than the time to live allows
   lost_write,  // acknowledged, or accepted, and in the end neither there nor replaced
   applied_twice,  // one write, two applications
   unresolved,  // accepted, and still pending when all was drained

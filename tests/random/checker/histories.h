@@ -57,6 +57,9 @@ class HistoryBuilder {
   Event& cached(std::uint64_t invoked, std::uint64_t returned, std::uint64_t value, std::uint64_t tick = 0) {
     return get(Level::cached, invoked, returned, value, tick);
   }
+  Event& stale(std::uint64_t invoked, std::uint64_t returned, std::uint64_t value, std::uint64_t tick = 0) {
+    return get(Level::stale, invoked, returned, value, tick);
+  }
   Event& session(std::uint64_t invoked, std::uint64_t returned, std::uint64_t value, std::uint64_t tick,
                  std::uint64_t asked) {
     Event& event = get(Level::session, invoked, returned, value, tick);

@@ -16,13 +16,14 @@ namespace armazem::checker {
 
 enum class Kind : std::uint8_t { put, remove, get };
 
-enum class Level : std::uint8_t { cached, session, strong };
+// `cached` is a plain GET, and `stale` one with Cache-Control: max-stale.
+enum class Level : std::uint8_t { cached, session, strong, stale };
 
 enum class Outcome : std::uint8_t {
   ok,  // a read that answered; a write that was acknowledged as applied (200, 201, 204; 404 of a delete)
   failed,  // certainly no effect: 4xx, 503, a refused connection. A 412 also tells what the key held.
   unknown,  // 504, 502, 500, no answer: it may have been applied, may still be, or never
-  accepted,  // 202: will be decided, applied or superseded
+  accepted,  // a 202 that the client has asked for: will be decided, applied or superseded
 };
 
 // What became of an accepted or unknown write, asked after the run.

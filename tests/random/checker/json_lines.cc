@@ -11,7 +11,7 @@ namespace {
 namespace json = boost::json;
 
 constexpr std::array<std::string_view, 3> kinds{"put", "delete", "get"};
-constexpr std::array<std::string_view, 3> levels{"cached", "session", "strong"};
+constexpr std::array<std::string_view, 4> levels{"cached", "session", "strong", "stale"};
 constexpr std::array<std::string_view, 4> outcomes{"ok", "failed", "unknown", "accepted"};
 constexpr std::array<std::string_view, 4> resolutions{"none", "applied", "superseded", "pending"};
 

@@ -63,12 +63,12 @@ TEST(Session, DoesNotGoBackBehindWhatItRead) {
   EXPECT_NE(verdict.why.find("goes back"), std::string::npos);
 }
 
-TEST(Session, MayBeBehindWhatItDidNotAskFor) {
-  HistoryBuilder good;
-  good.put(0, 10, 1, 1);
-  good.put(20, 30, 2, 2);
-  good.session(31, 32, 1, 1, 1);
-  EXPECT_EQ(promise_of(good), Violation::none);
+TEST(Session, IsNotBehindWhatItDidNotAskForEither) {
+  HistoryBuilder bad;
+  bad.put(0, 10, 1, 1);
+  bad.put(20, 30, 2, 2);
+  bad.session(31, 32, 1, 1, 1);
+  EXPECT_EQ(promise_of(bad), Violation::old_read);
 }
 
 TEST(Session, FindsNothingOnlyBehindADelete) {
@@ -90,37 +90,62 @@ TEST(Session, FindsNothingOnlyBehindADelete) {
 
 // The cache.
 
-TEST(Cached, MayBeAsOldAsTheTimeToLiveAllows) {
+TEST(Cached, IsNeverOlderThanAnAcknowledgedWrite) {
+  for (const bool deletes : {false, true}) {
+    HistoryBuilder made;
+    made.put(0, 10, 1, 1);
+    (void)(deletes ? made.remove(20, 30, 2) : made.put(20, 30, 2, 2));
+    made.cached(29, 40, 1, 1);
+    EXPECT_EQ(promise_of(made), Violation::none) << "they overlap";
+    made.cached(31, 40, 1, 1);
+    EXPECT_EQ(promise_of(made), Violation::old_read);
+  }
+  HistoryBuilder absent;
+  absent.put(0, 10, 1, 1);
+  absent.cached(11, 12, 0);
+  EXPECT_EQ(promise_of(absent), Violation::old_read);
+}
+
+TEST(Cached, MayGoBackWhileAWriteIsInProgress) {
+  HistoryBuilder good;
+  good.put(0, 10, 1, 1);
+  good.put(20, 50, 2, 2);
+  good.cached(25, 26, 2, 2);
+  good.cached(30, 31, 1, 1);
+  EXPECT_EQ(promise_of(good), Violation::none);
+}
+
+TEST(Stale, MayBeAsOldAsTheTimeToLiveAllows) {
   HistoryBuilder good;
   good.put(0, 10, 1, 1);
   good.put(20, 30, 2, 2);
-  good.cached(95, 96, 1, 1);
+  good.stale(95, 96, 1, 1);
   EXPECT_EQ(promise_of(good), Violation::none);
   HistoryBuilder bad;
   bad.put(0, 10, 1, 1);
   bad.put(20, 30, 2, 2);
-  bad.cached(96, 97, 1, 1);
+  bad.stale(96, 97, 1, 1);
   EXPECT_EQ(promise_of(bad), Violation::cache_stale);
 }
 
-TEST(Cached, NothingIsAsOldAsAnythingElse) {
+TEST(Stale, NothingIsAsOldAsAnythingElse) {
   HistoryBuilder good;
   good.put(0, 10, 1, 1);
-  good.cached(70, 71, 0);
+  good.stale(70, 71, 0);
   EXPECT_EQ(promise_of(good), Violation::none) << "'absent' may be cached, too";
   HistoryBuilder bad;
   bad.put(0, 10, 1, 1);
-  bad.cached(76, 77, 0);
+  bad.stale(76, 77, 0);
   EXPECT_EQ(promise_of(bad), Violation::cache_stale);
   bad.remove(50, 60, 2);
   EXPECT_EQ(promise_of(bad), Violation::none);
 }
 
-TEST(Cached, ADeletedValueGoes) {
+TEST(Stale, ADeletedValueGoes) {
   HistoryBuilder bad;
   bad.put(0, 10, 1, 1);
   bad.remove(20, 30, 2);
-  bad.cached(96, 97, 1, 1);
+  bad.stale(96, 97, 1, 1);
   EXPECT_EQ(promise_of(bad), Violation::cache_stale);
 }
 

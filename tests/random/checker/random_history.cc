@@ -51,12 +51,12 @@ class Store {
   void read(Event& event) {
     event.kind = Kind::get;
     const auto& all = written_[event.key];
-    event.level = options_.versions ? static_cast<Level>(random_() % 3) : Level::strong;
+    event.level = options_.versions ? static_cast<Level>(random_() % 4) : Level::strong;
     std::size_t seen = all.size();  // one behind the write that is seen; 0: what was there before all
-    if (event.level != Level::strong && !all.empty()) {
+    if (event.level == Level::session && !all.empty()) event.min_version = all[random_() % all.size()].version;
+    if (event.level == Level::stale && !all.empty()) {
       const std::size_t asked = random_() % all.size();
       seen = asked + random_() % (all.size() - asked) + 1;
-      if (event.level == Level::session) event.min_version = all[asked].version;
       // Not older than the time to live, counted from when it was replaced.
       while (seen < all.size() && all[seen].from + options_.ttl_us < event.invoked_us) ++seen;
     }

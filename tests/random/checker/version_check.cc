@@ -67,12 +67,19 @@ std::optional<Verdict> VersionCheck::operator()(const KeyHistory& key, const Che
   gather_facts(key);
   Frontier now(facts_);
   Frontier then(facts_);
+  Frontier acknowledged(acknowledgements_);
   const std::uint64_t bound = options.ttl_us + options.margin_us;
   for (const Op& op : key.ops()) {
     if (op.role == Role::ignored) continue;
     if (op.role == Role::weak_read) {
       if (op.event->level == Level::session) {
         if (auto found = judge_session(key, op)) return found;
+      }
+      const Op* answered = op.event->level == Level::stale ? nullptr : acknowledged.before(op.invoked);
+      if (answered != nullptr && is_older(key, op, answered->version)) {
+        return key.violation(Violation::old_read,
+                             "older than " + answered->version.text() + ", which was acknowledged before it began",
+                             {answered, &op});
       }
       const Op* newest = op.invoked > bound ? then.before(op.invoked - bound) : nullptr;
       if (newest != nullptr && is_older(key, op, newest->version)) {
@@ -98,6 +105,12 @@ void VersionCheck::gather_facts(const KeyHistory& key) {
     if (proves) facts_.push_back({op.returned, &op});
   }
   std::ranges::sort(facts_, {}, &Fact::at);
+  acknowledgements_.clear();
+  for (const Op& op : key.ops()) {
+    if (op.role != Role::write || op.event->outcome != Outcome::ok || op.version.is_nil()) continue;
+    acknowledgements_.push_back({op.event->returned_us, &op});
+  }
+  std::ranges::sort(acknowledgements_, {}, &Fact::at);
 }
 
 }  // namespace armazem::checker

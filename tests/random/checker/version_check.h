@@ -24,6 +24,7 @@ class VersionCheck {
   void gather_facts(const KeyHistory& key);
 
   std::vector<Fact> facts_;
+  std::vector<Fact> acknowledgements_;  // These are the facts of which a writer has been told.
 };
 
 }  // namespace armazem::checker

@@ -46,9 +46,7 @@ void try_entry(std::string_view bytes) {
     return;
   }
   ARMAZEM_ASSERT(head.format == redis::EntryFormat::entry);
-  std::string again = redis::encode_entry(entry->record, entry->stored_ms);
-  redis::set_epoch(again, head.epoch);
-  ARMAZEM_ASSERT(again == bytes);
+  ARMAZEM_ASSERT(redis::encode_entry(entry->record, head.generation, entry->stored_ms) == bytes);
 }
 
 void try_nodes(std::string_view bytes) {
@@ -66,7 +64,6 @@ void try_nodes(std::string_view bytes) {
   }
   for (const redis::ClusterNode& shard : view->shards) {
     ARMAZEM_ASSERT(!shard.address.host.empty() && shard.address.port != 0);
-    ARMAZEM_ASSERT(view->find(shard.address) != redis::ClusterTopology::none);
   }
 }
 

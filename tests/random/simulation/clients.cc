@@ -31,6 +31,7 @@ void add_condition(const Operation& operation, const Version& seen, Request& req
   }
 }
 
+// A client that has not asked for a 202 takes any 2xx for success.
 Outcome outcome_of(const Operation& operation, const Response& response) noexcept {
   if (operation.kind == checker::Kind::get) {
     return response.status == 200 || response.status == 404 ? Outcome::ok : Outcome::failed;
@@ -40,7 +41,7 @@ Outcome outcome_of(const Operation& operation, const Response& response) noexcep
     case 201:
     case 204:
     case 404: return Outcome::ok;
-    case 202: return Outcome::accepted;
+    case 202: return operation.respond_async || operation.patient ? Outcome::accepted : Outcome::ok;
     case 400:
     case 412:
     case 503: return Outcome::failed;
@@ -170,6 +171,7 @@ void Clients::count(const Operation& operation) {
   if (operation.kind != checker::Kind::get) return;
   switch (operation.level) {
     case checker::Level::cached: return world_.count(Seen::reads_cached);
+    case checker::Level::stale: return world_.count(Seen::reads_stale);
     case checker::Level::session: return world_.count(Seen::reads_session);
     case checker::Level::strong: return world_.count(Seen::reads_strong);
   }

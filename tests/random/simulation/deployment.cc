@@ -10,6 +10,7 @@ Deployment::Deployment(const Plan& plan, Coverage& coverage, bool trace)
       tiers{StoreServer(world, settings.store_clock, settings.store_refuses_every), CacheServer(world, settings.cache), Broker(world, settings.partitions)} {
   world.on_crash = [](void* self, Process& process) { static_cast<Deployment*>(self)->crash(process); };
   world.on_crash_context = this;
+  world.stall_max = settings.stall_max;
   for (std::uint32_t key = 0; key < settings.keys; ++key) keys.push_back(Key::parse("k" + std::to_string(key)).value());
 }
 
@@ -66,7 +67,8 @@ void Deployment::heal() {
   const Microseconds now = world.now();
   StoreServer& store = tiers.store;
   store.down_until = store.hangs_until = store.conflicts_until = store.fails_until = now;
-  tiers.cache.down_until = tiers.cache.old_until = now;
+  tiers.cache.down_until = tiers.cache.old_until = tiers.cache.paused_until = now;
+  world.stall_max = 0;
   Broker& broker = tiers.broker;
   broker.nacks = broker.lost_publishes = broker.lost_confirms = broker.lost_replies = broker.duplicates = broker.reorders = 0;
   broker.blocked_until = now;

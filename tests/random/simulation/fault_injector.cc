@@ -139,17 +139,21 @@ void FaultInjector::strike_cache(const Fault& fault) {
       world_.count(Seen::cache_outage);
       cache.down_until = until;
       return;
+    case Fault::Kind::cache_pause:
+      world_.count(Seen::cache_pause);
+      cache.paused_until = until;
+      return;
     case Fault::Kind::cache_failover:
       world_.count(Seen::cache_failover);
       // The old primary gives up when it has not seen the others for a while.
-      return cache.fail_over(fault.amount, std::min<Microseconds>(fault.span, 50'000));
+      return cache.fail_over(fault.amount, fault.span);
     case Fault::Kind::cache_restart:
       world_.count(Seen::cache_restart);
       return cache.restart();
     case Fault::Kind::cache_eviction:
       for (const Key& key : deployment_.keys) {
         world_.count(Seen::cache_eviction);
-        cache.primary.evict(key);
+        cache.primary.remove(key);
       }
       return;
     case Fault::Kind::cache_slow:

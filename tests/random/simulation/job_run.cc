@@ -18,6 +18,7 @@ constexpr Microseconds jobs_busy_for = 600'000;
 // Jobs use neither cache nor queue. Tiny pages make the queues and the entries of the hand-over paged.
 Plan with_job_settings(Plan plan) {
   Settings& settings = plan.settings;
+  settings.stall_max = 0;
   settings.with_cache = settings.with_queue = settings.shares_time = false;
   settings.reader.retention = settings.worker.retention = settings.operations.retention = limits::retention_default;
   settings.batcher.page_bytes = limits::page_bytes_min << plan.seed % 3;

@@ -13,6 +13,7 @@ namespace {
 // A ledger's keys are never purged, and the store refuses none of their values. Its pages are tiny.
 Plan with_ledger_settings(Plan plan) {
   Settings& settings = plan.settings;
+  settings.stall_max = 0;
   settings.reader.retention = settings.worker.retention = settings.operations.retention = limits::retention_default;
   settings.store_refuses_every = 0;
   settings.batcher.page_bytes = limits::page_bytes_min << plan.seed % 3;

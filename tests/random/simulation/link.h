@@ -14,7 +14,8 @@ struct Link {
   unsigned lose_requests = 0;
 
   [[nodiscard]] Microseconds delay() noexcept {
-    const Microseconds usual = world.random.between(30, 400);
+    Microseconds usual = world.random.between(30, 400);
+    if (world.stall_max > 0 && world.random.chance(2)) usual += world.random.below(world.stall_max);
     return world.now() < slow_until ? usual + world.random.below(slow_by + 1) : usual;
   }
   [[nodiscard]] bool is_cut() const noexcept { return world.now() < cut_until; }

@@ -37,9 +37,9 @@ struct Floor {
 };
 constexpr std::uint64_t usual_floor = 200;
 constexpr Floor floors[] = {
-    {Seen::indeterminate, 1}, {Seen::set_aside, 1}, {Seen::too_old, 1}, {Seen::other_epoch, 50},
+    {Seen::indeterminate, 1}, {Seen::set_aside, 1}, {Seen::too_old, 1}, {Seen::other_generation, 50},
     {Seen::store_late_commit, 50}, {Seen::restamped, 20'000}, {Seen::superseded, 20'000}, {Seen::redelivered, 5'000},
-    {Seen::already_applied, 5'000}, {Seen::lease_lost, 1'000}, {Seen::history_dropped, 60},
+    {Seen::already_applied, 5'000}, {Seen::token_lost, 1'000}, {Seen::history_dropped, 60},
     {Seen::order_judged, 20'000}, {Seen::store_clock_step, 5'000}, {Seen::started_without_store, 50},
     {Seen::postponed_after_misses, 100}};
 
@@ -140,7 +140,7 @@ int find_planted(const Options& options) {
   std::ifstream table(options.planted_table);
   std::size_t found = 0;
   std::size_t wanted = 0;
-  std::printf("%-24s %10s %12s  %s\n", "bug", "seed", "found within", "what was said");
+  std::printf("%-34s %10s %12s  %s\n", "bug", "seed", "found within", "what was said");
   for (std::string line; std::getline(table, line);) {
     if (line.empty() || line[0] == '#') continue;
     std::istringstream fields(line);
@@ -157,7 +157,7 @@ int find_planted(const Options& options) {
     const CampaignResult result = run_campaign(campaign);
     ++wanted;
     found += result.failure ? 1 : 0;
-    std::printf("%-24s %10s %12llu  %s\n", name.c_str(), result.failure ? std::to_string(result.failure->seed).c_str() : "-",
+    std::printf("%-34s %10s %12llu  %s\n", name.c_str(), result.failure ? std::to_string(result.failure->seed).c_str() : "-",
                 static_cast<Number>(campaign.seeds), result.failure ? result.failure->violation.c_str() : "NOT FOUND");
     std::fflush(stdout);
   }

@@ -11,7 +11,7 @@ using std::chrono::milliseconds;
 constexpr std::array<std::string_view, static_cast<std::size_t>(Kind::count)> fault_names{
     "crash an API", "crash a worker", "pause an API", "pause a worker", "step a clock", "set a clock far off",
     "store: outage", "store: loss of power", "store: hangs", "store: slow", "store: conflicts", "store: fails with unlisted errors", "store: answers lost", "store: requests lost", "store: cut off",
-    "cache: outage", "cache: failover", "cache: restart", "cache: eviction", "cache: slow", "cache: answers lost", "cache: cut off",
+    "cache: outage", "cache: pause", "cache: failover", "cache: restart", "cache: eviction", "cache: slow", "cache: answers lost", "cache: cut off",
     "queue: blocked", "queue: publisher's connection lost", "queue: consumer's connection lost", "queue: failover", "queue: nacks", "queue: unroutable",
     "queue: confirms lost", "queue: publishes lost", "queue: replies lost", "queue: delivered twice", "queue: reordered", "queue: slow", "queue: cut off",
     "client: answers lost"};
@@ -33,6 +33,24 @@ void make_crowd(Random& random, Settings& s) {
   s.batcher.batch_mutations_max = s.worker.batch_mutations_max = 512;
   s.batcher.store_timeout = s.writer.store_timeout = s.worker.store_timeout = ms(2'000);
   s.client_patience = 3'000'000;
+}
+
+void set_lease(Settings& s, milliseconds lease) {
+  s.trusted_cache = {.generations = {lease, lease / 4, lease, 4 * lease, 8 * lease},
+                     .update_timeout = lease / 4,
+                     .retry_interval = lease / 16,
+                     .wait_max = 10 * lease};
+}
+
+// Generations come and go several times in a run, and messages outlast them.
+void stress_cache(Random random, Settings& s) {
+  if (!s.with_cache || s.crowd || s.worker.retention < std::chrono::hours(1) || !random.chance(15)) return;
+  const std::uint64_t lease_ms = random.between(30, 60);
+  set_lease(s, ms(lease_ms));
+  s.stall_max = lease_ms * one_of<Microseconds>(random, {500, 1'000, 4'000});
+  s.clients = 5;
+  s.keys = 1;
+  s.cache = {.ttl_ms = 60'000, .token_ttl_ms = 200, .evictions_percent = one_of(random, {0U, 5U, 20U})};
 }
 
 // Small bounds, so that what is rare in production is common here.
@@ -60,8 +78,8 @@ Settings make_settings(Random random, unsigned size) {
   s.prefetch = one_of<std::size_t>(random, {1, 2, 8, 64});
 
   s.cache.ttl_ms = one_of<std::uint64_t>(random, {300, 700, 60'000});
-  s.cache.lease_ttl_ms = one_of<std::uint64_t>(random, {20, 100, 200});
-  s.applier.cache_timeout = ms(random.between(10, 60));
+  s.cache.token_ttl_ms = one_of<std::uint64_t>(random, {20, 100, 200});
+  set_lease(s, ms(random.between(100, 400)));
 
   s.enqueuer.message_mutations_max = one_of<std::size_t>(random, {1, 2, 256});
   s.enqueuer.messages_in_flight_max = one_of<std::size_t>(random, {1, 2, 4});
@@ -86,7 +104,7 @@ Settings make_settings(Random random, unsigned size) {
   s.writer.store_tried_every = ms(100);
 
   s.reader.cache_timeout = ms(random.between(5, 40));
-  s.reader.store_reads_max = random.chance(90) ? 2'048 : 1;
+  s.reader.failover_wait = s.writer.failover_wait;
   s.reader.session_wait = ms(random.between(20, 200));
   s.reader.session_poll = ms(5);
   s.reader.writes_may_be_pending = s.with_queue;
@@ -136,11 +154,20 @@ Operation make_operation(Random random, const Settings& settings, std::uint32_t 
     o.kind = checker::Kind::put;
     return o;
   }
+  if (settings.stall_max > 0) {
+    o.pause = random.below(30'000);
+    if (random.chance(35)) {
+      o.level = checker::Level::cached;
+      return o;
+    }
+  }
   const std::uint64_t kind = random.below(100);
   o.kind = kind < 42 ? checker::Kind::put : kind < 54 ? checker::Kind::remove : checker::Kind::get;
   if (o.kind == checker::Kind::get) {
     const std::uint64_t level = random.below(100);
     o.level = level < 45 ? checker::Level::strong : level < 75 ? checker::Level::cached : checker::Level::session;
+    if (level >= 95) o.level = checker::Level::stale;
+    if (settings.stall_max > 0 && level < 45) o.level = checker::Level::cached;  // A strong read repairs the cache.
     return o;
   }
   const std::uint64_t condition = random.below(100);
@@ -164,6 +191,11 @@ Fault make_fault(Random random, const Settings& settings, Microseconds until) {
   // Half of all trouble is about processes, whose state is ours.
   if (random.chance(35)) f.kind = random.chance(50) ? Kind::crash_api : Kind::crash_worker;
   f.at = random.chance(60) ? random.below(10'000) : random.below(until);
+  if (settings.stall_max > 0 && random.chance(85)) {
+    f.kind = one_of(random, {Kind::cache_pause, Kind::cache_failover, Kind::cache_cut, Kind::cache_cut, Kind::store_slow,
+                             Kind::store_cut, Kind::pause_api, Kind::pause_worker});
+    f.at = random.below(2 * until);
+  }
   if (random.chance(70)) f.step = random.between(1, 60);
   f.of_worker = random.chance(50);
   const bool of_worker = f.of_worker || f.kind == Kind::crash_worker || f.kind == Kind::pause_worker || f.kind == Kind::queue_consumer_lost;
@@ -187,11 +219,13 @@ Plan make_plan(std::uint64_t seed, unsigned size) {
   plan.seed = seed;
   plan.settings = make_settings(root.stream(10), size);
   share_time(root.stream(9), plan.settings);
+  stress_cache(root.stream(8), plan.settings);
   Random counts = root.stream(11);
   const std::uint64_t operations = plan.settings.crowd ? 3 * plan.settings.clients : counts.between(8, 20) * size;
   // Some keys are hot: more writes than a record remembers.
-  const std::uint64_t more = counts.chance(8) ? 16 : 0;
-  const std::uint64_t faults = counts.chance(plan.settings.crowd ? 50 : 10) ? 0 : counts.between(1, 3) * size;
+  const std::uint64_t more = plan.settings.stall_max > 0 ? 150 : counts.chance(8) ? 16 : 0;
+  std::uint64_t faults = counts.chance(plan.settings.crowd ? 50 : 10) ? 0 : counts.between(1, 3) * size;
+  if (plan.settings.stall_max > 0) faults *= 2;
   for (std::uint64_t i = 0; i < operations + more; ++i) {
     plan.operations.push_back(make_operation(root.stream(1'000 + i), plan.settings, static_cast<std::uint32_t>(i)));
   }
@@ -203,7 +237,7 @@ Plan make_plan(std::uint64_t seed, unsigned size) {
 
 std::string describe(const Operation& o) {
   static constexpr std::array<std::string_view, 3> kinds{"put", "delete", "get"};
-  static constexpr std::array<std::string_view, 3> levels{"cached", "session", "strong"};
+  static constexpr std::array<std::string_view, 4> levels{"cached", "session", "strong", "stale"};
   static constexpr std::array<std::string_view, 4> wishes{"", " if absent", " if present", " if it is what was seen"};
   std::string text = "client " + std::to_string(o.client) + ": after " + std::to_string(o.pause) + " us " +
                      std::string(kinds[static_cast<std::size_t>(o.kind)]) + " k" + std::to_string(o.key);
@@ -231,6 +265,8 @@ std::string describe(const Settings& s) {
                      " clients, " + std::to_string(s.keys) + " keys, " + std::to_string(s.partitions) + " queues";
   if (!s.with_cache) text += ", no cache";
   if (!s.with_queue) text += ", no queue";
+  if (s.stall_max > 0) text += "; messages stall for up to " + std::to_string(s.stall_max) + " us";
+  text += "; lease " + std::to_string(s.trusted_cache.generations.lease.count()) + " ms";
   text += "; cache ttl " + std::to_string(s.cache.ttl_ms) + " ms; clocks (ms):";
   for (const std::int64_t ahead : s.api_clock_ms) text += " " + std::to_string(ahead);
   text += " |";

@@ -43,7 +43,7 @@ struct Fault {
   enum class Kind : std::uint8_t {
     crash_api, crash_worker, pause_api, pause_worker, clock_step, clock_far,
     store_outage, store_power, store_hang, store_slow, store_conflicts, store_fails, store_answer_lost, store_request_lost, store_cut,
-    cache_outage, cache_failover, cache_restart, cache_eviction, cache_slow, cache_answer_lost, cache_cut,
+    cache_outage, cache_pause, cache_failover, cache_restart, cache_eviction, cache_slow, cache_answer_lost, cache_cut,
     queue_blocked, queue_publisher_lost, queue_consumer_lost, queue_failover, queue_nack, queue_unroutable,
     queue_confirm_lost, queue_publish_lost, queue_reply_lost, queue_duplicate, queue_reorder, queue_slow, queue_cut,
     client_answer_lost,
@@ -76,13 +76,15 @@ struct Settings {
   bool shares_time = false;
   std::uint64_t store_refuses_every = 0;  // see StoreServer
   bool crowd = false;  // many clients write one key at the same time
+  // Clients mostly send plain GETs, and any message may stall for up to this time. 0: the run has other subjects.
+  Microseconds stall_max = 0;
   std::size_t prefetch = 8;
   CacheOptions cache;
   EnqueuerOptions enqueuer;
   GroupCommitOptions batcher;
   WriterOptions writer;
   ReaderOptions reader;
-  ApplierOptions applier;
+  TrustedCacheOptions trusted_cache;
   WorkerOptions worker;
   OperationsOptions operations;
   std::chrono::milliseconds purge_interval{500};

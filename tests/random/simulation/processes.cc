@@ -34,6 +34,13 @@ std::uint16_t status_of(const WriteAnswer& answer) noexcept {
 
 }  // namespace
 
+SimSharedCache::SimSharedCache(World& world, const Settings& settings, Process& process, SimStore& store,
+                               SimCache& cache)
+    : store_(&store), ops_(world) {
+  if (!settings.with_cache) return;
+  start_root(process, cache_.emplace(store_, &cache, process, ops_, settings.trusted_cache).generations().run());
+}
+
 Api::Api(World& world, Tiers& tiers, const Settings& settings, std::string name, std::int64_t clock_ahead_ms)
     : process(world, std::move(name)),
       store(tiers.store, world, process),
@@ -45,12 +52,12 @@ Api::Api(World& world, Tiers& tiers, const Settings& settings, std::string name,
       tiers_(tiers),
       settings_(settings),
       ops_(world),
-      applier_(store, settings.with_cache ? &cache : nullptr, process, settings.applier),
+      applier_(store, shared_cache_.get(), process),
       batcher_(applier_, process, process, settings.batcher),
-      reader_(store, settings.with_cache ? &cache : nullptr, process, settings.reader),
+      reader_(store, shared_cache_.get(), process, settings.reader),
       writer_(batcher_, settings.with_queue ? &enqueuer_.emplace(publisher, process, process, settings.enqueuer) : nullptr, clock, ops_,
-              process, settings.writer),
-      operations_(store, process, settings.operations),
+              process, settings.writer, shared_cache_.generations()),
+      operations_(store, process, settings.operations, shared_cache_.get()),
       purger_(store, process, {settings.reader.retention, settings.purge_interval, 500}) {
   process.set_clock(clock_ahead_ms);
   if (enqueuer_) publisher.set_sink(*enqueuer_);
@@ -124,6 +131,7 @@ Task<Response> Api::read(const Request& request) {
   ReadRequest wanted;
   wanted.strong = request.level == checker::Level::strong;
   if (request.level == checker::Level::session) wanted.at_least = request.token;
+  if (request.level == checker::Level::stale) wanted.max_stale = std::chrono::seconds::max();
   const Deadline deadline = Deadline::after(process.now(), settings_.writer.store_timeout);
   const Result<ReadAnswer> found = co_await reader_.read(request.key, wanted, deadline);
   if (!found) {
@@ -222,7 +230,8 @@ WorkerProcess::WorkerProcess(World& world, Tiers& tiers, const Settings& setting
       cache(tiers.cache, world, process),
       consumer(tiers.broker, world, process, settings.prefetch),
       settings_(settings),
-      applier_(store, settings.with_cache ? &cache : nullptr, process, settings.applier),
+      shared_cache_(world, settings, process, store, cache),
+      applier_(store, shared_cache_.get(), process),
       worker_(consumer, applier_, store, process, settings.worker),
       purger_(store, process, {settings.worker.retention, settings.purge_interval, 500}) {
   process.set_clock(clock_ahead_ms);

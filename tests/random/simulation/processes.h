@@ -63,6 +63,30 @@ struct Response {
   ElementAnswer elements = {};
 };
 
+class SimOpIds final : public OpIdSource {
+ public:
+  explicit SimOpIds(World& world) : world_(world) {}
+  OpId next() override { return stamps::of_request(world_.random.next()); }
+
+ private:
+  World& world_;
+};
+
+// What app/shared_cache.h is to a real process.
+class SimSharedCache {
+ public:
+  SimSharedCache(World& world, const Settings& settings, Process& process, SimStore& store, SimCache& cache);
+
+  // Both return null in a run without a cache.
+  [[nodiscard]] TrustedCache* get() noexcept { return cache_ ? &*cache_ : nullptr; }
+  [[nodiscard]] const CacheGenerations* generations() noexcept { return cache_ ? &cache_->generations() : nullptr; }
+
+ private:
+  SimStore store_;
+  SimOpIds ops_;
+  std::optional<TrustedCache> cache_;
+};
+
 class Api {
  public:
   Api(World& world, Tiers& tiers, const Settings& settings, std::string name, std::int64_t clock_ahead_ms);
@@ -84,15 +108,6 @@ class Api {
   HybridClock clock;
 
  private:
-  class OpIds final : public OpIdSource {
-   public:
-    explicit OpIds(World& world) : world_(world) {}
-    OpId next() override { return stamps::of_request(world_.random.next()); }
-
-   private:
-    World& world_;
-  };
-
   Task<void> answer(Request request, Rpc<Response>& to);
   Task<Response> read(const Request& request);
   Task<Response> write(const Request& request);
@@ -105,13 +120,14 @@ class Api {
   World& world_;
   Tiers& tiers_;
   const Settings& settings_;
-  OpIds ops_;
+  SimOpIds ops_;
+  SimSharedCache shared_cache_{world_, settings_, process, store, cache};
   Applier applier_;
   GroupCommit batcher_;
   std::optional<Enqueuer> enqueuer_;
   Reader reader_;
   Writer writer_;
-  Transactor transactor_{store, batcher_, clock, process};
+  Transactor transactor_{store, batcher_, clock, process, settings_.writer.failover_wait};
   Operations operations_;
   Purger purger_;
   std::vector<Rpc<Response>*> open_;
@@ -131,6 +147,7 @@ class WorkerProcess {
   Task<void> purge();
 
   const Settings& settings_;
+  SimSharedCache shared_cache_;
   Applier applier_;
   Worker worker_;
   Purger purger_;

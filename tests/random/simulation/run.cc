@@ -48,7 +48,6 @@ class Run {
     look_up_unresolved();
     if (!all_accepted_decided()) return broken("lost-202", "a write was accepted, and nobody ever decided it");
     if (refused_for_others()) return broken("refused", "a write without a condition failed, and only other writers were in its way");
-    if (tiers_.cache.primary.went_back()) return broken("cache", "a fill brought back what an earlier write had replaced");
     return judge();
   }
 
@@ -140,6 +139,8 @@ class Run {
 
   RunResult judge() {
     world_.count(Seen::overtaken, static_cast<std::uint64_t>(metric_value("armazem_enqueuer_overtaken_total")));
+    world_.count(Seen::cache_turned_off,
+                 static_cast<std::uint64_t>(metric_value("armazem_cache_generations_total", "off")));
     world_.count(Seen::turned_away, static_cast<std::uint64_t>(metric_value("armazem_enqueuer_turned_away_total")));
     {
       const Arena::Scope kept(false);
@@ -167,14 +168,6 @@ class Run {
     }
     state.applied_known = true;
     state.applied.assign(row.applied.begin(), row.applied.end());
-    const CacheEntry* const entry = settings_.with_cache ? tiers_.cache.primary.look(keys_[key]) : nullptr;
-    if (entry == nullptr || entry->epoch != tiers_.cache.epoch) return state;
-    // Where nobody could tell the cache, or it has lost what it was told, its time to live is all that bounds its age.
-    const bool excused = entry->record.version < state.store_version && tiers_.cache.primary.told(keys_[key]) < state.store_version;
-    if (excused || !row.record) return state;
-    state.in_cache = true;
-    state.cache_version = entry->record.version;
-    state.cache_value = entry->record.tombstone ? 0 : number_of(entry->record.value);
     return state;
   }
 
@@ -204,8 +197,8 @@ class Run {
 checker::CheckOptions check_options(const Settings& settings) {
   checker::CheckOptions options;
   options.ttl_us = settings.cache.ttl_ms * 1000;
-  // A lease's life, the writer's two tries, and messages of a slow link.
-  options.margin_us = settings.cache.lease_ttl_ms * 1000 + static_cast<std::uint64_t>(settings.applier.cache_timeout.count()) * 1000 + 150'000;
+  // An entry's life counts from its arrival, which a fill token's life, a pause of the cache and a slow link delay.
+  options.margin_us = settings.cache.token_ttl_ms * 1000 + 800'000 + 150'000 + 2 * settings.stall_max;
   return options;
 }
 

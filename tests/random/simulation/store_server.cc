@@ -139,7 +139,7 @@ BatchResult StoreServer::commit(Batch batch, ApplyGuard guard, std::span<const K
     } else {
       store_changes(step.workspace());
       add_to_log(std::move(changes.events));
-      step.return_records(result);
+      step.name_used_keys(result);
     }
     result.outcomes = std::move(outcomes);
     return result;
@@ -273,10 +273,10 @@ void StoreServer::lose_power() {
 template <class T, class Execute>
 Task<Result<T>> SimStore::call(Execute execute, Deadline deadline, bool writes) {
   using Answer = Result<T>;
-  auto& rpc = *new Rpc<Answer>(world_, process_);
+  auto& rpc = *new Rpc<Answer>(world_, process_, in_background_);
   const Microseconds end = World::since_begin(std::min(deadline.time(), process_.now() + std::chrono::seconds(10)));
-  const bool lose_request = link.is_cut() || Link::spend(link.lose_requests);
-  const bool lose_answer = Link::spend(link.lose_answers);
+  const bool lose_request = link.is_cut() || (!in_background_ && Link::spend(link.lose_requests));
+  const bool lose_answer = !in_background_ && Link::spend(link.lose_answers);
   const Error no_answer = writes ? Error{ErrorCode::outcome_unknown, "the store did not answer in time"}
                                  : Error{ErrorCode::deadline_exceeded, "the store did not answer in time"};
   world_.schedule(end, nullptr, [&rpc, no_answer] { rpc.finish(fail(no_answer)); });

@@ -87,7 +87,15 @@ class StoreServer {
 
 class SimStore final : public Store {
  public:
-  SimStore(StoreServer& server, World& world, Process& process) : link{world}, server_(server), world_(world), process_(process) {}
+  SimStore(StoreServer& server, World& world, Process& process)
+      : link(*new Link{world}), server_(server), world_(world), process_(process) {}
+  // For work in the background. It shares the link, but uses up none of the losses that are planned for requests.
+  explicit SimStore(SimStore* requests)
+      : link(requests->link),
+        server_(requests->server_),
+        world_(requests->world_),
+        process_(requests->process_),
+        in_background_(true) {}
 
   Task<Result<std::optional<Record>>> get(const Key& key, Deadline deadline) override;
   Task<Result<Snapshot>> get_many(std::span<const DeclaredKey> keys, std::size_t bytes_max, Deadline deadline) override;
@@ -99,7 +107,7 @@ class SimStore final : public Store {
   Task<Result<std::optional<std::uint64_t>>> clock_us(Deadline deadline) override;
   Task<TierHealth> health(Deadline deadline) override;
 
-  Link link;
+  Link& link;  // It lives until the end of the run.
 
  private:
   // Runs `execute` at the server and brings back what it returns. `writes`: what is not answered may have happened.
@@ -113,6 +121,7 @@ class SimStore final : public Store {
   StoreServer& server_;
   World& world_;
   Process& process_;
+  const bool in_background_ = false;
   std::vector<Claim*> claims_;  // They are in the order of their tries.
 };
 

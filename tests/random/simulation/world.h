@@ -115,6 +115,7 @@ class World {
   void* on_crash_context = nullptr;
 
   Random random;
+  Microseconds stall_max = 0;  // Now and then, any message takes up to this much longer.
 
  private:
   struct Action {
@@ -158,26 +159,29 @@ class World {
 template <class T>
 class Rpc {
  public:
-  Rpc(World& world, Process& process) : world_(world), process_(process) {}
+  // An answer in the background is no step of the process, so planned crashes still meet the requests.
+  Rpc(World& world, Process& process, bool in_background = false)
+      : world_(world), process_(process), in_background_(in_background) {}
 
   void finish(T result) {
     if (done_) return;
     done_ = true;
     result_ = std::move(result);
-    if (waiting_) world_.resume(world_.now(), process_, waiting_, false);
+    if (waiting_) world_.resume(world_.now(), process_, waiting_, in_background_);
   }
   [[nodiscard]] bool done() const noexcept { return done_; }
 
   bool await_ready() const noexcept { return false; }  // an answer always comes back through the loop
   void await_suspend(std::coroutine_handle<> handle) {
     waiting_ = handle;
-    if (done_) world_.resume(world_.now(), process_, handle, false);
+    if (done_) world_.resume(world_.now(), process_, handle, in_background_);
   }
   T await_resume() { return std::move(result_); }
 
  private:
   World& world_;
   Process& process_;
+  const bool in_background_;
   bool done_ = false;
   T result_{};
   std::coroutine_handle<> waiting_;

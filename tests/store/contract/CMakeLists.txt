@@ -122,8 +122,3 @@ armazem_test(redis_replies_test
   LABEL contract
   SOURCES redis_replies_test.cc
   USES armazem_redis armazem_redis_cluster armazem_hiredis)
-
-armazem_test(memory_cache_test
-  LABEL contract
-  SOURCES memory_cache_test.cc
-  USES armazem_test_doubles armazem_io)

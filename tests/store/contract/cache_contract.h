@@ -15,6 +15,7 @@
 #include "io/io_loop.h"
 #include "ports/cache.h"
 #include "support/mutations.h"
+#include "support/redis_cluster.h"
 #include "support/run_task.h"
 #include "support/test_time.h"
 
@@ -22,7 +23,7 @@ namespace armazem::test {
 
 struct CacheSetup {
   std::chrono::milliseconds ttl{60'000};
-  std::chrono::milliseconds lease_ttl{30'000};
+  std::chrono::milliseconds token_ttl{30'000};
   std::size_t entry_bytes_max = std::size_t{1} << 20;
 };
 
@@ -59,10 +60,32 @@ inline Record tombstone_of(std::uint64_t ms) {
   return record;
 }
 
+// Returns a generation for the nodes that the cache has now, once every loop can use them. It is off if that takes long.
+inline CacheGeneration generation_for(Cache& cache, io::LoopGroup& loops, std::uint64_t number = 1) {
+  CacheGeneration generation{number, 0};
+  bool is_usable = false;
+  const auto look = [&]() -> Task<void> {
+    const Key any = key("any");
+    is_usable = (co_await cache.get(generation, any, OnMiss::change_nothing, soon())).has_value();
+  };
+  const auto all_can_use_it = [&] {
+    generation.layout = cache.layout();
+    is_usable = generation.is_on();
+    for (std::size_t i = 0; i < loops.size() && is_usable; ++i) io::run_to_end(loops[i], look());
+    return is_usable;
+  };
+  return wait_for(all_can_use_it, std::chrono::seconds(30)) ? generation : CacheGeneration();
+}
+
+// Creates an entry as a reader does. Returns whether it was stored.
+inline Task<bool> load_entry(Cache& cache, CacheGeneration generation, Key name, std::optional<Record> record) {
+  const Result<CacheLookup> missed = co_await cache.get(generation, name, OnMiss::take_token, soon());
+  if (!missed || !missed->token) co_return false;
+  co_return (co_await cache.fill(generation, name, record, *missed->token, soon())).value_or(false);
+}
+
 class CacheContract : public testing::TestWithParam<CacheKind> {
  protected:
-  using Mode = CacheWrite::Mode;
-
   void SetUp() override { make({}); }
 
   // Instead of the one there is.
@@ -71,37 +94,37 @@ class CacheContract : public testing::TestWithParam<CacheKind> {
     MadeCache made = GetParam().make(setup, loops_);
     if (const auto* why = std::get_if<std::string>(&made)) GTEST_SKIP() << *why;
     under_test_ = std::move(std::get<std::unique_ptr<CacheUnderTest>>(made));
+    generation_ = generation_for(cache(), loops_);
   }
 
   Cache& cache() { return under_test_->cache(); }
 
-  CacheLookup look_up(const std::string& name) {
+  CacheLookup look_up(const std::string& name, OnMiss on_miss = OnMiss::take_token) {
     const Key wanted = key(name);
-    return executor_.run(cache().get(wanted, soon())).value();
+    return executor_.run(cache().get(generation_, wanted, on_miss, soon())).value();
   }
   // What a reader would answer: the bytes, "(absent)" for a negative entry, "(miss)".
   std::string read(const std::string& name) {
-    const CacheLookup found = look_up(name);
+    const CacheLookup found = look_up(name, OnMiss::change_nothing);
     if (!found.record) return "(miss)";
     return found.record->tombstone ? "(absent)" : found.record->value.bytes;
   }
-  Lease lease_of(const std::string& name) {
+  FillToken token_of(const std::string& name) {
     const CacheLookup found = look_up(name);
     EXPECT_FALSE(found.record.has_value());
-    EXPECT_TRUE(found.lease.has_value());
-    return found.lease.value_or(Lease{});
+    EXPECT_TRUE(found.token.has_value());
+    return found.token.value_or(FillToken{});
   }
-  bool fill(const std::string& name, std::optional<Record> record, Lease lease) {
+  bool fill(const std::string& name, std::optional<Record> record, FillToken token) {
     const Key wanted = key(name);
-    return executor_.run(cache().fill(wanted, record, lease, soon())).value();
+    return executor_.run(cache().fill(generation_, wanted, record, token, soon())).value();
   }
-  void write(const std::string& name, Record record, Mode mode = Mode::put, MonotonicTime since = MonotonicTime::max()) {
-    const std::vector<CacheWrite> writes = {{key(name), std::move(record), mode, since}};
-    const Result<void> written = executor_.run(cache().write(writes, soon()));
+  void load(const std::string& name, Record record) { ASSERT_TRUE(fill(name, std::move(record), token_of(name))); }
+  void write(const std::string& name, std::optional<Record> record, MonotonicTime since = MonotonicTime::max()) {
+    const std::vector<CacheWrite> writes = {{key(name), std::move(record), since}};
+    const Result<void> written = executor_.run(cache().write(generation_, writes, soon()));
     ASSERT_TRUE(written.has_value()) << written.error().message;
   }
-  // What a full cache does by itself.
-  void evict(const std::string& name) { write(name, record_of("", 900'000'000), Mode::remove_older); }
 
   // Lets time pass until it is so, or for longer than anything in these tests should take.
   template <class Condition>
@@ -130,6 +153,7 @@ class CacheContract : public testing::TestWithParam<CacheKind> {
   io::LoopGroup loops_{"cache", 2};
   TestExecutor executor_;
   std::unique_ptr<CacheUnderTest> under_test_;
+  CacheGeneration generation_;
 };
 
 }  // namespace armazem::test

@@ -15,12 +15,12 @@ void expect_too_late(const Result<T>& result) {
 
 TEST_P(CacheContract, NothingStartsBehindItsDeadline) {
   const Key wanted = key("k");
-  const std::vector<CacheWrite> writes = {{wanted, record_of("v", 1), Mode::put}};
+  const std::vector<CacheWrite> writes = {{wanted, record_of("v", 1)}};
   const std::optional<Record> record = record_of("v", 1);
-  expect_too_late(executor_.run(cache().write(writes, long_ago)));
-  expect_too_late(executor_.run(cache().get(wanted, long_ago)));
-  expect_too_late(executor_.run(cache().fill(wanted, record, Lease{1}, long_ago)));
-  EXPECT_TRUE(look_up("k").lease.has_value());
+  expect_too_late(executor_.run(cache().write(generation_, writes, long_ago)));
+  expect_too_late(executor_.run(cache().get(generation_, wanted, OnMiss::take_token, long_ago)));
+  expect_too_late(executor_.run(cache().fill(generation_, wanted, record, FillToken{1}, long_ago)));
+  EXPECT_TRUE(look_up("k").token.has_value());
 }
 
 TEST_P(CacheContract, AFreshCacheIsHealthy) {
@@ -28,40 +28,41 @@ TEST_P(CacheContract, AFreshCacheIsHealthy) {
   EXPECT_NE(cache().health().detail, "");
 }
 
-Task<int> count_calls_that_came_home(Cache& cache, Executor& home) {
+Task<int> count_calls_that_came_home(Cache& cache, CacheGeneration generation, Executor& home) {
   int came_home = 0;
   const Key wanted = key("k");
-  const std::vector<CacheWrite> writes = {{wanted, record_of("v", 1), CacheWrite::Mode::put}};
+  const std::vector<CacheWrite> writes = {{wanted, record_of("v", 1)}};
   const std::optional<Record> record = record_of("v", 1);
-  (void)co_await cache.write(writes, soon());
+  (void)co_await cache.write(generation, writes, soon());
   came_home += home.running_here() ? 1 : 0;
-  (void)co_await cache.get(wanted, soon());
+  (void)co_await cache.get(generation, wanted, OnMiss::take_token, soon());
   came_home += home.running_here() ? 1 : 0;
-  (void)co_await cache.fill(wanted, record, Lease{1}, soon());
+  (void)co_await cache.fill(generation, wanted, record, FillToken{1}, soon());
   came_home += home.running_here() ? 1 : 0;
   co_return came_home;
 }
 
 TEST_P(CacheContract, EveryCallResumesOnTheCallersExecutor) {
-  EXPECT_EQ(executor_.run(count_calls_that_came_home(cache(), executor_)), 3);
+  EXPECT_EQ(executor_.run(count_calls_that_came_home(cache(), generation_, executor_)), 3);
   for (std::size_t i = 0; i < loops_.size(); ++i) {
     int came_home = 0;
-    const auto visit = [&]() -> Task<void> { came_home = co_await count_calls_that_came_home(cache(), loops_[i]); };
+    const auto visit = [&]() -> Task<void> { came_home = co_await count_calls_that_came_home(cache(), generation_, loops_[i]); };
     io::run_to_end(loops_[i], visit());
     EXPECT_EQ(came_home, 3) << "loop " << i;
   }
 }
 
 // One client: puts ever newer versions of its own key and of one that all share, and reads what it has put.
-Task<void> put_and_read_back(Cache& cache, std::uint64_t client, int rounds, int& failures) {
+Task<void> put_and_read_back(Cache& cache, CacheGeneration generation, std::uint64_t client, int rounds, int& failures) {
   const Key own = key("own-" + std::to_string(client));
+  failures += co_await load_entry(cache, generation, own, std::nullopt) ? 0 : 1;
   for (int round = 1; round <= rounds; ++round) {
     const auto ms = static_cast<std::uint64_t>(round) * 1000 + client;
     const std::string text = std::to_string(ms);
-    const std::vector<CacheWrite> writes = {{own, record_of(text, ms), CacheWrite::Mode::put},
-                                            {key("shared"), record_of(text, ms), CacheWrite::Mode::put}};
-    const auto written = co_await cache.write(writes, soon());
-    const auto found = co_await cache.get(own, soon());
+    const std::vector<CacheWrite> writes = {{own, record_of(text, ms)},
+                                            {key("shared"), record_of(text, ms)}};
+    const auto written = co_await cache.write(generation, writes, soon());
+    const auto found = co_await cache.get(generation, own, OnMiss::take_token, soon());
     const bool visible = written && found && found->record && found->record->value.bytes == text;
     failures += visible ? 0 : 1;
   }
@@ -70,6 +71,7 @@ Task<void> put_and_read_back(Cache& cache, std::uint64_t client, int rounds, int
 TEST_P(CacheContract, ManyCallersOnSeveralLoopsSeeTheirOwnWrites) {
   constexpr std::uint64_t clients_per_loop = 32;
   constexpr int rounds = 20;
+  load("shared", record_of("first", 1));
   std::vector<int> failures(loops_.size(), 0);
   std::vector<std::thread> waiting;
   for (std::size_t i = 0; i < loops_.size(); ++i) {
@@ -77,7 +79,7 @@ TEST_P(CacheContract, ManyCallersOnSeveralLoopsSeeTheirOwnWrites) {
       const auto root = [&]() -> Task<void> {
         TaskScope scope(loops_[i]);
         for (std::uint64_t c = 0; c < clients_per_loop; ++c) {
-          scope.spawn(put_and_read_back(cache(), i * clients_per_loop + c, rounds, failures[i]));
+          scope.spawn(put_and_read_back(cache(), generation_, i * clients_per_loop + c, rounds, failures[i]));
         }
         co_await scope.join();
       };
@@ -91,15 +93,15 @@ TEST_P(CacheContract, ManyCallersOnSeveralLoopsSeeTheirOwnWrites) {
 }
 
 // However many ask at once, one of them loads.
-TEST_P(CacheContract, OfManyReadersAtOnceOneGetsTheLease) {
+TEST_P(CacheContract, OfManyReadersAtOnceOneGetsTheToken) {
   constexpr int readers = 64;
-  int leases = 0;
+  int tokens = 0;
   int errors = 0;
   const Key wanted = key("k");
   const auto reader = [&]() -> Task<void> {
-    const auto found = co_await cache().get(wanted, soon());
+    const auto found = co_await cache().get(generation_, wanted, OnMiss::take_token, soon());
     errors += found ? 0 : 1;
-    leases += found && found->lease ? 1 : 0;
+    tokens += found && found->token ? 1 : 0;
   };
   const auto root = [&]() -> Task<void> {
     TaskScope scope(loops_[0]);
@@ -107,7 +109,7 @@ TEST_P(CacheContract, OfManyReadersAtOnceOneGetsTheLease) {
     co_await scope.join();
   };
   io::run_to_end(loops_[0], root());
-  EXPECT_EQ(leases, 1);
+  EXPECT_EQ(tokens, 1);
   EXPECT_EQ(errors, 0);
 }
 

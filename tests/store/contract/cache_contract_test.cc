@@ -13,7 +13,7 @@ namespace {
 
 class MemoryUnderTest final : public CacheUnderTest {
  public:
-  explicit MemoryUnderTest(const CacheSetup& setup) : cache_(time_, {setup.ttl, setup.lease_ttl, setup.entry_bytes_max}) {}
+  explicit MemoryUnderTest(const CacheSetup& setup) : cache_(time_, {setup.ttl, setup.token_ttl, setup.entry_bytes_max}) {}
   Cache& cache() override { return cache_; }
   [[nodiscard]] const TimeSource& time() const override { return time_; }
   void pass_a_little() override { time_.pass(std::chrono::milliseconds(5)); }
@@ -28,7 +28,7 @@ class RedisUnderTest final : public CacheUnderTest {
   RedisUnderTest(RedisOptions options, const CacheSetup& setup, io::LoopGroup& loops) {
     options.prefix = own_prefix();
     options.ttl = setup.ttl;
-    options.lease_ttl = setup.lease_ttl;
+    options.token_ttl = setup.token_ttl;
     options.entry_bytes_max = setup.entry_bytes_max;
     // The machine may be busy, and these tests are not about slow servers.
     options.command_timeout = std::chrono::seconds(10);

@@ -5,6 +5,7 @@
 #include <fstream>
 #include <iterator>
 
+#include "async/scope.h"
 #include "contract/cache_contract.h"
 #include "support/source_tree.h"
 
@@ -28,22 +29,25 @@ Record at_version(const Version& version) {
   return record;
 }
 
-// Every version is put on a key that holds `versions[held]`, by `mode`; what is there afterwards, by index, or npos.
-Task<void> write_all_onto(Cache& cache, const std::vector<Version>& versions, std::size_t held, CacheWrite::Mode mode,
-                          std::vector<std::size_t>& left) {
-  std::vector<CacheWrite> first;
-  std::vector<CacheWrite> second;
+// Every version is written to a key that holds `versions[held]`. `left` gets the index of what is there afterwards, or npos.
+Task<void> write_all_onto(Cache& cache, CacheGeneration generation, const std::vector<Version>& versions,
+                          std::size_t held, std::vector<std::size_t>& left) {
+  std::vector<CacheWrite> writes;
+  const auto load = [&](Key name) -> Task<void> {
+    const bool loaded = co_await load_entry(cache, generation, std::move(name), at_version(versions[held]));
+    ARMAZEM_ASSERT(loaded);
+  };
+  TaskScope loading(co_await this_executor());
   for (std::size_t j = 0; j < versions.size(); ++j) {
-    const Key name = key(std::to_string(static_cast<int>(mode)) + "-" + std::to_string(held) + "-" + std::to_string(j));
-    first.push_back({name, at_version(versions[held]), CacheWrite::Mode::put});
-    second.push_back({name, at_version(versions[j]), mode});
+    writes.push_back({key(std::to_string(held) + "-" + std::to_string(j)), at_version(versions[j])});
+    loading.spawn(load(writes.back().key));
   }
-  const auto put = co_await cache.write(first, soon());
-  const auto written = co_await cache.write(second, soon());
-  ARMAZEM_ASSERT(put && written);
+  co_await loading.join();
+  const auto written = co_await cache.write(generation, writes, soon());
+  ARMAZEM_ASSERT(written);
   left.assign(versions.size(), std::string::npos);
   for (std::size_t j = 0; j < versions.size(); ++j) {
-    const auto found = co_await cache.get(first[j].key, soon());
+    const auto found = co_await cache.get(generation, writes[j].key, OnMiss::change_nothing, soon());
     if (!found || !found->record) continue;
     for (const std::size_t i : {held, j}) {
       if (found->record->version == versions[i] && found->record->value.bytes == versions[i].text()) left[j] = i;
@@ -56,22 +60,9 @@ TEST_P(CacheContract, EveryPairOfVersionsIsOrderedAsInTheFile) {
   ASSERT_GE(versions.size(), 200U);
   for (std::size_t held = 0; held < versions.size(); ++held) {
     std::vector<std::size_t> left;
-    io::run_to_end(loops_[0], write_all_onto(cache(), versions, held, Mode::put, left));
+    io::run_to_end(loops_[0], write_all_onto(cache(), generation_, versions, held, left));
     for (std::size_t j = 0; j < versions.size(); ++j) {
       ASSERT_EQ(left[j], std::max(held, j)) << versions[held].text() << " and " << versions[j].text();
-    }
-  }
-}
-
-TEST_P(CacheContract, TheOtherModesOrderVersionsTheSame) {
-  const std::vector<Version> versions = load_versions();
-  for (std::size_t held = 0; held < versions.size(); held += 17) {
-    std::vector<std::size_t> left;
-    io::run_to_end(loops_[0], write_all_onto(cache(), versions, held, Mode::replace_only, left));
-    for (std::size_t j = 0; j < versions.size(); ++j) ASSERT_EQ(left[j], std::max(held, j)) << versions[j].text();
-    io::run_to_end(loops_[1], write_all_onto(cache(), versions, held, Mode::remove_older, left));
-    for (std::size_t j = 0; j < versions.size(); ++j) {
-      ASSERT_EQ(left[j], j > held ? std::string::npos : held) << versions[j].text();
     }
   }
 }

@@ -21,6 +21,17 @@ TEST_P(QueueContract, WhatIsConfirmedIsDeliveredByteForByte) {
   EXPECT_TRUE(same(taken[0].mutations[1], sent[1]));
 }
 
+TEST_P(QueueContract, AMutationStillKeepsItsReceiptAtTheWorker) {
+  const auto to = publisher();
+  const auto from = consumer();
+  for (const bool keeps_receipt : {true, false}) {
+    Mutation sent = put("k", "v", 1);
+    sent.keeps_receipt = keeps_receipt;
+    ASSERT_TRUE(publish(*to, {sent}).has_value());
+    EXPECT_EQ(take(*from, soon()).at(0).mutations.at(0).keeps_receipt, keeps_receipt);
+  }
+}
+
 TEST_P(QueueContract, TheLargestMessagesTravel) {
   const auto to = publisher();
   const auto from = consumer();

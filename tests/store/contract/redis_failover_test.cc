@@ -12,7 +12,6 @@ namespace armazem::test {
 namespace {
 
 using namespace std::chrono_literals;
-using Mode = CacheWrite::Mode;
 
 // What a call may take: the time-out of a command, its sweep, and a busy machine.
 constexpr auto call_bound = 5'000ms;
@@ -67,17 +66,14 @@ class RedisFailover : public testing::Test {
   }
   Result<CacheLookup> get(const std::string& name) {
     const Key wanted = key(name);
-    return bounded(cache_->get(wanted, soon()));
+    return bounded(cache_->get(generation_, wanted, OnMiss::take_token, soon()));
   }
-  Result<void> write(const std::string& name, Record record, Mode mode = Mode::put) {
-    const std::vector<CacheWrite> writes = {{key(name), std::move(record), mode}};
-    return bounded(cache_->write(writes, soon()));
+  Result<void> write(const std::string& name, Record record) {
+    const CacheWrite one{key(name), std::move(record)};
+    return bounded(cache_->write(generation_, {&one, 1}, soon()));
   }
-  bool fill(const std::string& name, const Record& record, Lease lease) {
-    const Key wanted = key(name);
-    const std::optional<Record> filled(record);
-    const auto done = bounded(cache_->fill(wanted, filled, lease, soon()));
-    return done && *done;
+  bool load(const std::string& name, Record record) {
+    return bounded(load_entry(*cache_, generation_, key(name), std::move(record)));
   }
   std::string read(const std::string& name) {
     const auto found = get(name);
@@ -85,33 +81,16 @@ class RedisFailover : public testing::Test {
     if (!found->record) return "(miss)";
     return found->record->value.bytes;
   }
-  // The first answer that is no error. Errors must be such that the caller knows to go to the store.
-  CacheLookup first_answer(const std::string& name) {
-    std::optional<CacheLookup> answer;
-    EXPECT_TRUE(wait_for(
-        [&] {
-          auto found = get(name);
-          if (found) {
-            answer = std::move(*found);
-          } else {
-            EXPECT_EQ(found.error().code, ErrorCode::unavailable) << found.error().message;
-          }
-          return answer.has_value();
-        },
-        30s));
-    return answer.value_or(CacheLookup());
-  }
-  bool write_in_time(const std::string& name, const Record& record) {
-    return wait_for([&] { return write(name, record).has_value(); }, 30s);
-  }
+  // It also begins a new generation.
   bool whole_in_time() {
-    return wait_for([&] { return cache_->health().ok; }, 30s);
+    generation_ = generation_for(*cache_, loops_, generation_.number + 1);
+    return generation_.is_on();
   }
   void expect_works(const std::string& name) {
-    EXPECT_TRUE(whole_in_time()) << cache_->health().detail;
-    // A shard may get a new epoch between the write and the read, which makes the entry a miss.
+    // The layout may change once more while the nodes come to agree.
     const Record record = record_of("it works", 900'000);
-    EXPECT_TRUE(wait_for([&] { return write(name, record).has_value() && read(name) == record.value.bytes; }, 30s));
+    EXPECT_TRUE(wait_for([&] { return whole_in_time() && load(name, record) && read(name) == record.value.bytes; }, 30s))
+        << cache_->health().detail;
   }
 
   SystemTime time_;
@@ -119,127 +98,79 @@ class RedisFailover : public testing::Test {
   TestExecutor executor_;
   std::unique_ptr<RedisCluster> cluster_;
   std::unique_ptr<Cache> cache_;
+  CacheGeneration generation_;
 };
 
-TEST_F(RedisFailover, ReplicasGetNoEntriesOrLeases) {
+TEST_F(RedisFailover, ReplicasGetNoEntriesOrTokens) {
   ASSERT_TRUE(whole_in_time()) << cache_->health().detail;
   const std::size_t node = cluster_->primary_of(0);
   const std::size_t replica = replica_of(node);
-  ASSERT_TRUE(write(key_of(node, "put"), record_of("v", 1)).has_value());
-  ASSERT_TRUE(first_answer(key_of(node, "leased")).lease.has_value());
-  const std::string filled = key_of(node, "filled");
-  ASSERT_TRUE(fill(filled, record_of("v", 1), first_answer(filled).lease.value()));
+  ASSERT_TRUE(load(key_of(node, "filled"), record_of("v", 1)));
+  ASSERT_TRUE(write(key_of(node, "filled"), record_of("w", 2)).has_value());
+  ASSERT_TRUE(get(key_of(node, "loading")).value().token.has_value());
   // Replication keeps the order, so anything else would arrive before this key.
   ASSERT_EQ(cluster_->ask(node, {"SET", "armazem:" + key_of(node, "last"), "v"}), "OK");
   ASSERT_TRUE(wait_for([&] { return cluster_->ask(replica, {"INFO", "keyspace"}).find("keys=") != std::string::npos; }, 10s));
   EXPECT_NE(cluster_->ask(replica, {"INFO", "keyspace"}).find("keys=1,expires=0"), std::string::npos);
 }
 
-TEST_F(RedisFailover, WhatWasCachedBeforeAPrimaryDiedIsNeverServedAfterwards) {
+TEST_F(RedisFailover, TheOldEntriesOfAPromotedReplicaAreNeverServed) {
   ASSERT_TRUE(whole_in_time()) << cache_->health().detail;
   const std::size_t dying = cluster_->primary_of(0);
   const std::size_t heir = replica_of(dying);
-  std::vector<std::string> names;
-  for (int i = 0; i < 20; ++i) names.push_back(key_of(dying, "k" + std::to_string(i) + "-"));
-  for (const std::string& name : names) ASSERT_TRUE(write(name, record_of("before", 9)).has_value());
-  ASSERT_EQ(read(names[0]), "before");
-  ASSERT_TRUE(copy_entries_to(heir, names.size()));
+  const std::string name = key_of(dying);
+  ASSERT_TRUE(load(name, record_of("old", 1)));
+  ASSERT_TRUE(copy_entries_to(heir, 1));
+  ASSERT_TRUE(write(name, record_of("new", 2)).has_value());
 
   cluster_->kill(dying);
-  const CacheLookup found = first_answer(names[0]);
-  EXPECT_FALSE(found.record.has_value()) << "served: " << found.record->value.bytes;
-  ASSERT_TRUE(found.lease.has_value());
-  EXPECT_TRUE(wait_for([&] { return primary(names[0]) == heir; }, 20s)) << "the node that is asked hears of it by gossip";
-  EXPECT_NE(cluster_->ask(heir, {"EXISTS", "armazem:" + names[1]}), "0") << "it was there to be served";
-  EXPECT_GT(metric_value("armazem_redis_gets_total", "other-epoch"), 0);
-
-  EXPECT_TRUE(fill(names[0], record_of("read again", 9), *found.lease));
-  EXPECT_EQ(read(names[0]), "read again");
-  for (std::size_t i = 1; i < names.size(); ++i) EXPECT_EQ(read(names[i]), "(miss)");
+  const auto has_other_nodes = [&] {
+    EXPECT_EQ(read(name), "(unavailable)");
+    return cache_->layout() != 0 && cache_->layout() != generation_.layout;
+  };
+  ASSERT_TRUE(wait_for(has_other_nodes, 30s));
+  EXPECT_EQ(read(name), "(unavailable)");
+  EXPECT_FALSE(write(name, record_of("newer", 3)).has_value());
+  ASSERT_TRUE(whole_in_time());
+  EXPECT_EQ(cluster_->ask(heir, {"EXISTS", "armazem:" + name}), "1") << "it is there to be served";
+  EXPECT_EQ(read(name), "(miss)");
+  EXPECT_GT(metric_value("armazem_redis_gets_total", "other-generation"), 0);
   cluster_->start(dying);
   cluster_->wait_until_whole();
-  EXPECT_EQ(read(names[0]), "read again");
-  expect_works(names[1]);
+  expect_works(name);
 }
 
-TEST_F(RedisFailover, AnEntryFromBeforeBlocksNoPutAndCreatesNothing) {
+TEST_F(RedisFailover, ASlotThatMovesNeedsANewGeneration) {
   ASSERT_TRUE(whole_in_time());
-  const std::size_t old_primary = cluster_->primary_of(0);
-  const std::size_t heir = replica_of(old_primary);
-  const std::string put = key_of(old_primary, "put");
-  const std::string replaced = key_of(old_primary, "replaced");
-  const std::string removed = key_of(old_primary, "removed");
-  const std::string leased = key_of(old_primary, "leased");
-  for (const std::string& name : {put, replaced, removed}) ASSERT_TRUE(write(name, record_of("before", 9)).has_value());
-  const auto lease = get(leased);
-  ASSERT_TRUE(lease && lease->lease);
-  ASSERT_TRUE(copy_entries_to(heir, 4));
-
-  // A node that has just restarted may not receive the votes. Redis then gives up after 5 s and does not try again.
-  const auto take_over = [&] {
-    (void)cluster_->ask(heir, {"CLUSTER", "FAILOVER"});  // refused if the last attempt succeeded late
-    return wait_for([&] { return primary(put) == heir; }, 6s);
-  };
-  ASSERT_TRUE(wait_for(take_over, 30s));
-  // A lease that was granted before is worth nothing: who knows what was put behind it.
-  EXPECT_FALSE(fill(leased, record_of("slow", 1), *lease->lease));
-  EXPECT_TRUE(write_in_time(put, record_of("rolled back", 5)));
-  EXPECT_EQ(read(put), "rolled back") << "an older version, because the newer entry counts as absent";
-  EXPECT_TRUE(write(replaced, record_of("read some time ago", 10), Mode::replace_only).has_value());
-  EXPECT_EQ(read(replaced), "(miss)");
-  EXPECT_TRUE(write(removed, record_of("", 1), Mode::remove_older).has_value());
-  EXPECT_EQ(read(removed), "(miss)");
-  expect_works(put);
-}
-
-TEST_F(RedisFailover, ASlotOnItsWayIsFollowed) {
-  ASSERT_TRUE(whole_in_time());
-  // This client does not ask for the topology again, so only a redirection can tell it of the move.
-  RedisOptions options = parse_redis_url(cluster_->url()).value();
-  options.refresh_period = 1h;
-  const std::unique_ptr<Cache> uninformed = make_redis_cache(options, loops_, time_).value();
-  ASSERT_TRUE(wait_for([&] { return uninformed->health().ok; }, 30s));
   const std::size_t from = cluster_->primary_of(0);
   const std::size_t to = cluster_->primary_of(16'383);
-  std::string base;
-  for (int i = 0; base.empty(); ++i) {
-    const std::string candidate = "{t" + std::to_string(i) + "}";
-    if (primary(candidate) == from) base = candidate;
-  }
-  const std::string slot_text = std::to_string(slot(base));
-  ASSERT_TRUE(write(base + "here", record_of("before", 1)).has_value());
+  const std::string name = key_of(from);
+  const std::string slot_text = std::to_string(slot(name));
+  ASSERT_TRUE(load(name, record_of("before", 1)));
   ASSERT_EQ(cluster_->ask(to, {"CLUSTER", "SETSLOT", slot_text, "IMPORTING", cluster_->id_of(from)}), "OK");
   ASSERT_EQ(cluster_->ask(from, {"CLUSTER", "SETSLOT", slot_text, "MIGRATING", cluster_->id_of(to)}), "OK");
+  EXPECT_EQ(read(name), "before") << "not moved yet";
 
-  EXPECT_EQ(read(base + "here"), "before") << "not moved yet";
-  ASSERT_TRUE(write(base + "new", record_of("on its way", 1)).has_value());
-  EXPECT_EQ(read(base + "new"), "on its way");
-  EXPECT_GT(metric_value("armazem_redis_redirects_total", "ask"), 0);
-  EXPECT_EQ(cluster_->ask(from, {"EXISTS", "armazem:" + base + "here"}), "1");
-
-  ASSERT_EQ(cluster_->ask(from, {"MIGRATE", "127.0.0.1", std::to_string(cluster_->port(to)), "armazem:" + base + "here",
-                                 "0", "1000"}),
-            "OK");
+  const std::string port = std::to_string(cluster_->port(to));
+  ASSERT_EQ(cluster_->ask(from, {"MIGRATE", "127.0.0.1", port, "armazem:" + name, "0", "1000"}), "OK");
+  EXPECT_FALSE(write(name, record_of("after", 2)).has_value()) << "the old entry is on the other node";
+  EXPECT_GT(metric_value("armazem_redis_redirects_total", "moved"), 0);
   for (const std::size_t node : {to, from}) {
     ASSERT_EQ(cluster_->ask(node, {"CLUSTER", "SETSLOT", slot_text, "NODE", cluster_->id_of(to)}), "OK");
   }
-  // The new owner may have a newer epoch or not; old values are right here, errors are not.
-  const std::string after = read(base + "new");
-  EXPECT_TRUE(after == "on its way" || after == "(miss)") << after;
-  const Key moved = key(base + "new");
-  EXPECT_TRUE(bounded(uninformed->get(moved, soon())).has_value());
-  EXPECT_GT(metric_value("armazem_redis_redirects_total", "moved"), 0);
+  EXPECT_TRUE(wait_for([&] { return cache_->layout() != generation_.layout; }, 20s));
+  EXPECT_EQ(read(name), "(unavailable)");
   cluster_->wait_until_whole();
-  expect_works(base + "here");
+  expect_works(name);
 }
 
 TEST_F(RedisFailover, ScriptsThatWereForgottenAreSentAgain) {
   ASSERT_TRUE(whole_in_time()) << cache_->health().detail;
-  ASSERT_TRUE(write("k", record_of("one", 1)).has_value());
+  for (int i = 0; i < 100; ++i) ASSERT_TRUE(load("n" + std::to_string(i), record_of("before", 1)));
   for (std::size_t i = 0; i < cluster_->size(); ++i) cluster_->ask(i, {"SCRIPT", "FLUSH", "SYNC"});
   std::vector<CacheWrite> writes;
-  for (int i = 0; i < 100; ++i) writes.push_back({key("n" + std::to_string(i)), record_of("v", 1), Mode::put});
-  ASSERT_TRUE(bounded(cache_->write(writes, soon())).has_value());
+  for (int i = 0; i < 100; ++i) writes.push_back({key("n" + std::to_string(i)), record_of("v", 2)});
+  ASSERT_TRUE(bounded(cache_->write(generation_, writes, soon())).has_value());
   EXPECT_GT(metric_value("armazem_redis_redirects_total", "noscript"), 0);
   for (int i = 0; i < 100; ++i) ASSERT_EQ(read("n" + std::to_string(i)), "v");
 }
@@ -255,8 +186,8 @@ TEST_F(RedisFailover, APausedNodeCostsOneTimeOutAndThenNothing) {
   const std::size_t paused = cluster_->primary_of(0);
   const std::string name = key_of(paused);
   const std::string elsewhere = key_of(cluster_->primary_of(16'383));
-  ASSERT_TRUE(write(name, record_of("v", 1)).has_value());
-  ASSERT_TRUE(write(elsewhere, record_of("v", 1)).has_value());
+  ASSERT_TRUE(load(name, record_of("v", 1)));
+  ASSERT_TRUE(load(elsewhere, record_of("v", 1)));
   cluster_->pause(paused);
   EXPECT_EQ(read(name), "(unavailable)");
   EXPECT_GT(metric_value("armazem_redis_failures_total", "timeout"), 0);
@@ -281,7 +212,7 @@ TEST_F(RedisFailover, ACallEndsAtItsOwnDeadline) {
   const Key name = key(key_of(paused));
   cluster_->pause(paused);
   const Deadline deadline = Deadline::after(MonotonicClock::now(), 30ms);
-  const auto found = bounded(cache_->get(name, deadline));
+  const auto found = bounded(cache_->get(generation_, name, OnMiss::take_token, deadline));
   ASSERT_FALSE(found.has_value());
   EXPECT_EQ(found.error().code, ErrorCode::deadline_exceeded);
   cluster_->resume(paused);
@@ -299,7 +230,7 @@ TEST_F(RedisFailover, AShardWithoutAnyNodeIsNamedAndTheOthersServe) {
   cluster_->kill(lost);
   EXPECT_TRUE(wait_for([&] { return cache_->health().detail.starts_with("2 of 3 shards"); }, 20s));
   EXPECT_NE(cache_->health().detail.find(std::to_string(cluster_->port(lost))), std::string::npos);
-  ASSERT_TRUE(write(elsewhere, record_of("v", 1)).has_value());
+  ASSERT_TRUE(load(elsewhere, record_of("v", 1)));
   for (int i = 0; i < 50; ++i) {
     EXPECT_EQ(read(name), "(unavailable)");
     EXPECT_EQ(read(elsewhere), "v");

@@ -22,7 +22,10 @@ using Said = std::optional<std::string>;
 
 class RedisReplies : public testing::Test {
  protected:
-  RedisReplies() { open([](RedisOptions&) {}); }
+  RedisReplies() {
+    open([](RedisOptions&) {});
+    generation_ = generation_for(*cache_, loops_);  // The node stays the same when the cache is opened again.
+  }
 
   template <class Change>
   void open(Change change) {
@@ -54,11 +57,11 @@ class RedisReplies : public testing::Test {
 
   Result<CacheLookup> get(const std::string& name = "k") {
     const Key wanted = key(name);
-    return executor_.run(cache_->get(wanted, soon()));
+    return executor_.run(cache_->get(generation_, wanted, OnMiss::take_token, soon()));
   }
   Result<void> put() {
-    const std::vector<CacheWrite> writes = {{key("k"), record_of("v", 1), CacheWrite::Mode::put}};
-    return executor_.run(cache_->write(writes, soon()));
+    const std::vector<CacheWrite> writes = {{key("k"), record_of("v", 1)}};
+    return executor_.run(cache_->write(generation_, writes, soon()));
   }
   // The node's word is not believed, and the caller told to go elsewhere.
   void expect_unavailable(const std::string& part) {
@@ -72,10 +75,8 @@ class RedisReplies : public testing::Test {
     EXPECT_TRUE(wait_for([&] { return get().has_value(); }, 20s));
   }
 
-  static std::string entry(std::uint64_t epoch, const std::string& value) {
-    std::string encoded = redis::encode_entry(record_of(value, 1), 1);
-    redis::set_epoch(encoded, epoch);
-    return encoded;
+  static std::string entry(std::uint64_t generation, const std::string& value) {
+    return redis::encode_entry(record_of(value, 1), generation, 1);
   }
 
   SystemTime time_;
@@ -83,6 +84,7 @@ class RedisReplies : public testing::Test {
   io::LoopGroup loops_{"cache", 1};
   TestExecutor executor_;
   std::unique_ptr<Cache> cache_;
+  CacheGeneration generation_;
 };
 
 TEST_F(RedisReplies, WhatIsNotTheProtocolEndsTheConnection) {
@@ -146,7 +148,7 @@ TEST_F(RedisReplies, ASlowNodeThatGoesOnAnsweringKeepsItsConnection) {
     clients.emplace_back([&] {
       TestExecutor executor;
       const Key wanted = key("k");
-      (void)executor.run(cache_->get(wanted, soon()));
+      (void)executor.run(cache_->get(generation_, wanted, OnMiss::take_token, soon()));
     });
   }
   clients.clear();  // joins them
@@ -182,53 +184,31 @@ TEST_F(RedisReplies, ADamagedEntryIsNotServed) {
     EXPECT_FALSE(found->record.has_value()) << bytes.size() << " bytes";
   }
   EXPECT_EQ(metric_value("armazem_redis_gets_total", "damaged"), static_cast<double>(damaged.size()));
-  say("GET", FakeRedis::bulk(entry(2, "of another epoch")));
+  say("GET", FakeRedis::bulk(entry(2, "of another generation")));
   EXPECT_FALSE(get().value().record.has_value());
-  EXPECT_EQ(metric_value("armazem_redis_gets_total", "other-epoch"), 1);
+  EXPECT_EQ(metric_value("armazem_redis_gets_total", "other-generation"), 1);
 }
 
-TEST_F(RedisReplies, RedirectionsInACircleEnd) {
-  ASSERT_TRUE(get().has_value());
+// The other node may have old entries of the same generation.
+TEST_F(RedisReplies, NoRedirectionIsFollowed) {
   for (const std::string& bytes : {"-MOVED 1 " + node_.address() + "\r\n", "-ASK 1 " + node_.address() + "\r\n",
-                                  "-MOVED 1 :" + node_.address().substr(10) + "\r\n", std::string("-TRYAGAIN later\r\n"),
-                                  std::string("-NOSCRIPT none\r\n")}) {
+                                   std::string("-MOVED\r\n"), std::string("-TRYAGAIN later\r\n")}) {
     say("GET", bytes);
     const int before = node_.count("GET");
-    EXPECT_FALSE(get().has_value());
-    EXPECT_EQ(node_.count("GET"), before + 1 + redis::redirects_max) << bytes;
+    expect_unavailable(bytes.substr(1, 3));
+    EXPECT_EQ(node_.count("GET"), before + 1) << bytes;
   }
   expect_works_again();
 }
 
-TEST_F(RedisReplies, ARedirectionToNowhereIsAnError) {
-  ASSERT_TRUE(get().has_value());
-  for (const std::string bytes : {"-MOVED\r\n", "-MOVED 1 nowhere\r\n", "-MOVED 1 h:99999\r\n", "-ASK 1 \r\n",
-                                  "-MOVED 1 127.0.0.1:1\r\n", "-ASK 1 127.0.0.1:1\r\n"}) {
-    say("GET", bytes);
-    const auto found = get();
-    ASSERT_FALSE(found.has_value()) << bytes;
-    EXPECT_EQ(found.error().code, ErrorCode::unavailable) << bytes;
-  }
-  expect_works_again();
-}
-
-TEST_F(RedisReplies, AskIsAnnouncedAndTryAgainIsTriedAgain) {
-  ASSERT_TRUE(get().has_value());
-  const auto gets = std::make_shared<int>(0);
-  node_.answer_with([gets, this](const Command& command) -> Said {
-    if (command[0] != "GET") return std::nullopt;
-    ++*gets;
-    if (*gets == 1) return "-TRYAGAIN Multiple keys request during rehashing of slot\r\n";
-    if (*gets == 2) return "-ASK 1 " + node_.address() + "\r\n";
-    return FakeRedis::bulk(entry(1, "asked"));
-  });
-  EXPECT_EQ(get().value().record.value().value.bytes, "asked");
-  const auto seen = node_.seen();
-  std::size_t last = seen.size() - 1;
-  while (seen[last][0] != "GET") --last;
-  EXPECT_EQ(seen[last - 1][0], "ASKING");
-  EXPECT_EQ(metric_value("armazem_redis_redirects_total", "ask"), 1);
-  EXPECT_EQ(metric_value("armazem_redis_redirects_total", "tryagain"), 1);
+// It may have loaded an older state from its disk.
+TEST_F(RedisReplies, ANodeThatHasRestartedNeedsANewGeneration) {
+  say("INFO", FakeRedis::bulk("run_id:another process\r\n"));
+  node_.hang_up();
+  ASSERT_TRUE(wait_for([&] { return cache_->layout() != 0 && cache_->layout() != generation_.layout; }, 20s));
+  expect_unavailable("not those of the generation");
+  generation_ = generation_for(*cache_, loops_, 2);
+  EXPECT_TRUE(get().has_value());
 }
 
 TEST_F(RedisReplies, ANodeThatRefusesIsLeftAloneAndAskedAgainInTheBackground) {
@@ -253,11 +233,11 @@ TEST_F(RedisReplies, ANodeThatRefusesIsLeftAloneAndAskedAgainInTheBackground) {
 
 TEST_F(RedisReplies, WhenTheMemoryIsFullTheOldEntryGoes) {
   node_.answer_with([](const Command& command) -> Said {
-    if (command[0] != "EVALSHA" || command[1] != redis::scripts().put.sha) return std::nullopt;
+    if (command[0] != "EVALSHA") return std::nullopt;
     return "-OOM command not allowed when used memory > 'maxmemory'.\r\n";
   });
   EXPECT_TRUE(put().has_value());
-  EXPECT_EQ(node_.seen().back()[1], redis::scripts().replace.sha);
+  EXPECT_EQ(node_.count("DEL"), 1);
 }
 
 TEST_F(RedisReplies, RepliesMayComeByteByByte) {
@@ -275,7 +255,7 @@ TEST_F(RedisReplies, RequestsBeyondTheBoundAreRefusedAtOnce) {
   int unavailable = 0;
   const Key wanted = key("k");
   const auto reader = [&]() -> Task<void> {
-    const auto found = co_await cache_->get(wanted, soon());
+    const auto found = co_await cache_->get(generation_, wanted, OnMiss::take_token, soon());
     overloaded += !found && found.error().code == ErrorCode::overloaded ? 1 : 0;
     unavailable += !found && found.error().code == ErrorCode::unavailable ? 1 : 0;
   };
@@ -293,7 +273,7 @@ TEST_F(RedisReplies, RequestsBeyondTheBoundAreRefusedAtOnce) {
 
 TEST_F(RedisReplies, AViewThatMakesNoSenseIsNotTaken) {
   open([](RedisOptions& options) { options.refresh_period = 20ms; });
-  ASSERT_TRUE(get().has_value());
+  expect_works_again();
   for (const std::string& bytes : {FakeRedis::bulk("garbage\n"), FakeRedis::bulk(""), std::string("-ERR no\r\n"),
                                    std::string(":1\r\n"), FakeRedis::bulk(node_.nodes().substr(0, 90))}) {
     say("CLUSTER", bytes);

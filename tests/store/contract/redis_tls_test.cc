@@ -36,7 +36,7 @@ class RedisTls : public testing::Test {
   }
   void expect_refused(const std::string& why) {
     const Key name = key("k");
-    EXPECT_FALSE(executor_.run(cache_->get(name, soon())).has_value());
+    EXPECT_FALSE(executor_.run(cache_->get({1, 1}, name, OnMiss::take_token, soon())).has_value());
     EXPECT_TRUE(wait_for([&] { return cache_->health().detail.find(why) != std::string::npos; }, 20s)) << cache_->health().detail;
     EXPECT_EQ(metric_value("armazem_redis_connects_total", "connected"), 0);
   }
@@ -54,6 +54,7 @@ TEST_F(RedisTls, ValuesOfAnySizeFromSeveralLoops) {
   serve("IP:127.0.0.1");
   if (!cluster_) return;
   open("server");
+  const CacheGeneration generation = generation_for(*cache_, loops_);
   int failures = 0;
   for (std::size_t loop = 0; loop < loops_.size(); ++loop) {
     const auto root = [&]() -> Task<void> {
@@ -61,13 +62,14 @@ TEST_F(RedisTls, ValuesOfAnySizeFromSeveralLoops) {
         std::vector<CacheWrite> writes;
         for (int i = 0; i < 8; ++i) {
           const std::string name = std::to_string(loop) + "-" + std::to_string(size) + "-" + std::to_string(i);
-          writes.push_back({key(name), record_of(std::string(size, static_cast<char>('a' + i)), 1), CacheWrite::Mode::put});
+          writes.push_back({key(name), record_of(std::string(size, static_cast<char>('a' + i)), 1)});
+          failures += co_await load_entry(*cache_, generation, key(name), std::nullopt) ? 0 : 1;
         }
-        const auto written = co_await cache_->write(writes, soon());
+        const auto written = co_await cache_->write(generation, writes, soon());
         failures += written ? 0 : 1;
         for (const CacheWrite& write : writes) {
-          const auto found = co_await cache_->get(write.key, soon());
-          const bool same = found && found->record && found->record->value == write.record.value;
+          const auto found = co_await cache_->get(generation, write.key, OnMiss::take_token, soon());
+          const bool same = found && found->record && found->record->value == write.record->value;
           failures += same ? 0 : 1;
         }
       }

@@ -25,6 +25,32 @@ TEST_P(StoreContract, PutAndRemoveSayWhatTheyDid) {
   EXPECT_EQ(apply_one(remove("never", 6)), applied(Effect::nothing_to_delete, version(6, 6)));
 }
 
+Mutation with_receipt(Mutation mutation) {
+  mutation.keeps_receipt = true;
+  return mutation;
+}
+
+// The repetition has the op id of the first request, and a later time.
+TEST_P(StoreContract, AReceiptOutlastsTheHistoryOfABusyKey) {
+  apply({with_receipt(put("k", "first", 1)), with_receipt(remove("gone", 2))});
+  for (std::uint64_t i = 1; i <= 20; ++i) apply({put("k", "later", 20'000 * i), put("gone", "back", 20'000 * i + 1)});
+  const std::vector<Outcome> again =
+      apply({with_receipt(put("k", "first", 500'000, 1)), with_receipt(remove("gone", 500'001, 2))});
+  EXPECT_EQ(again[0], (Outcome{Verdict::applied, Effect::created, version(1, 1), get("k")->version, true}));
+  EXPECT_EQ(again[1], (Outcome{Verdict::applied, Effect::nothing_to_delete, version(2, 2), get("gone")->version, true}));
+  EXPECT_EQ(bytes("k"), "later");
+  EXPECT_EQ(bytes("gone"), "back");
+  EXPECT_EQ(all_names({}), (std::vector<std::string>{"gone", "k"}));
+}
+
+TEST_P(StoreContract, AFailedConditionLeavesNoReceipt) {
+  Mutation replacing = with_receipt(put("k", "v", 5));
+  replacing.condition.kind = Condition::Kind::if_present;
+  EXPECT_EQ(apply_one(replacing).verdict, Verdict::condition_failed);
+  apply_one(put("k", "first", 1));
+  EXPECT_EQ(apply_one(replacing), applied(Effect::replaced, version(5, 5)));
+}
+
 TEST_P(StoreContract, GetReturnsTheWholeRecord) {
   Mutation mutation = expiring(put("k", "{\"a\":1}", 1), 500);
   mutation.value.content_type = "application/vnd.example+json; charset=\"utf-8\"";

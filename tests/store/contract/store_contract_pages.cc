@@ -61,7 +61,7 @@ TEST_P(StoreContract, ATransactionFollowsKeysThatItFindsAndSeesEarlierOnes) {
   const BatchResult result = write({{}, {without_value, one, increment("third"), two}, 1'000'000, true});
   EXPECT_EQ(one->answer + " " + two->answer, "11 13");
   EXPECT_EQ(all_names({}), (std::vector<std::string>{"first", "new 11", "new 13", "second", "third"}));
-  EXPECT_EQ(result.changed.size(), 3U) << "The cache must learn of opened keys, too.";
+  EXPECT_EQ(result.used_keys.size(), 5U) << "The cache must learn of opened keys, too.";
 }
 
 TEST_P(StoreContract, ATransactionThatOpensTooMuchChangesNothingUnlessItIsLarge) {

@@ -31,7 +31,7 @@ TEST_P(StoreContract, WhatATransactionDoesNotCommitIsDropped) {
   EXPECT_EQ(get("b"), std::nullopt);
 }
 
-TEST_P(StoreContract, ANewExpiryKeepsTheValueAndTheRecordsComeBack) {
+TEST_P(StoreContract, ANewExpiryKeepsTheValueAndTheUsedKeysComeBack) {
   apply_one(put("stored", "old", 1));
   const std::uint64_t later_ms = store_time_ms() + 3'600'000;
   const Script touch = script({"new", "stored"}, [later_ms](TransactionView& view) {
@@ -43,11 +43,8 @@ TEST_P(StoreContract, ANewExpiryKeepsTheValueAndTheRecordsComeBack) {
   const BatchResult result = write({{put("new", "fresh", 2), put("plain", "v", 2)}, {touch}, 100, true});
   EXPECT_EQ(bytes("stored"), "old");
   EXPECT_EQ(bytes("new"), "fresh");
-  ASSERT_EQ(result.changed.size(), 2U);
-  for (const auto& [name, record] : result.changed) {
-    EXPECT_EQ(record, get(name.text()));
-    EXPECT_EQ(record.expires_at_ms, later_ms);
-  }
+  ASSERT_EQ(result.used_keys.size(), 2U);
+  for (const Key& used : result.used_keys) EXPECT_EQ(get(used.text())->expires_at_ms, later_ms);
 }
 
 TEST_P(StoreContract, AQueuedWriteIsAppliedOnceAfterAnEdit) {
@@ -123,7 +120,7 @@ TEST_P(StoreContract, NoListHasInternalKeys) {
   apply_one(put("k", "v", 1));
   const Script note = increment("replaced below");
   note->keys[0].key = Key::internal("note");
-  EXPECT_TRUE(write({{}, {note}, 100, true}).changed.empty()) << "nor has the cache";
+  EXPECT_TRUE(write({{}, {note}, 100, true}).used_keys.empty()) << "nor has the cache";
   EXPECT_EQ(get_many(note->keys, 100).records[0].value().value.bytes, "1");
   EXPECT_EQ(all_names({}), std::vector<std::string>{"k"});
   for (const char* const prefix : {"\xFF", "\xFFno", "\xFE\xFF"}) {

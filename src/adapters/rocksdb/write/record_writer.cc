@@ -36,7 +36,7 @@ class RecordWriter::Source final : public RecordSource {
 
   [[nodiscard]] bool is_local() const noexcept override { return true; }
   // A cache must learn of each key that is deleted.
-  [[nodiscard]] bool removes_ranges() const noexcept override { return !batch_.returns_records; }
+  [[nodiscard]] bool removes_ranges() const noexcept override { return !batch_.names_used_keys; }
 
   void load_record(Slot& slot) override {
     slot.unread_up_to.reset();
@@ -139,7 +139,7 @@ Result<bool> RecordWriter::write_step(const StepRequest& request, BatchResult& r
   committer_.batch().in_progress = std::move(in_progress);
   if (auto committed = commit(request.batch, result); !committed) return fail(std::move(committed.error()));
   step.workspace().for_each_page([this](PageSlot& page) { pages_.give_back(page); });
-  step.return_records(result);
+  step.name_used_keys(result);
   if (!removed.empty()) burial_.bury_some();  // So watches know all deletes of a small range before the answer.
   return true;
 }
