@@ -131,8 +131,8 @@ def make_client():
     """Clients for servers of the test's own, closed with the test."""
     clients = []
 
-    def make(server, as_written=False):
-        clients.append(Client(server.address, as_written))
+    def make(server):
+        clients.append(Client(server.address))
         return clients[-1]
 
     yield make
@@ -148,12 +148,6 @@ def client(server, make_client):
 @pytest.fixture
 def small_client(small_server, make_client):
     return make_client(small_server)
-
-
-@pytest.fixture
-def plain_client(server, make_client):
-    """For tests of read levels and of 202: sends what they wrote, on a cluster too."""
-    return make_client(server, as_written=True)
 
 
 @pytest.fixture

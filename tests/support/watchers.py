@@ -221,7 +221,7 @@ class Writers:
 
     def _run(self, number):
         chance = random.Random(number)
-        client = Client(self.addresses[number % len(self.addresses)], as_written=True)
+        client = Client(self.addresses[number % len(self.addresses)])
         due = time.monotonic()
         while not self.stopping.is_set():
             due = max(due + self.interval, time.monotonic() - 1)  # a stall is not made up for at once
@@ -238,7 +238,7 @@ class Writers:
                     self.unknown += 1
             if status not in (200, 201):
                 client.close()
-                client = Client(chance.choice(self.addresses), as_written=True)
+                client = Client(chance.choice(self.addresses))
         client.close()
 
     @staticmethod
@@ -253,7 +253,7 @@ class Writers:
         """Writes the last change of every group, as often as that takes."""
         for group in self.groups:
             for _ in range(100):
-                client = Client(random.choice(self.addresses), as_written=True)
+                client = Client(random.choice(self.addresses))
                 status, _version = self._put(client, f"{self.prefix}/{group}/end")
                 client.close()
                 if status in (200, 201, 202):

@@ -11,8 +11,7 @@ from dataclasses import dataclass, field
 from support.client import Client
 from support.http_raw import Closed
 
-# Answers that promise that the write will be there: done, or durable in the queue.
-ACKNOWLEDGED = (200, 201, 202)
+ACKNOWLEDGED = (200, 201)
 # Answers that promise that nothing happened.
 NO_EFFECT = (429, 503)
 
@@ -23,7 +22,6 @@ class KeyHistory:
 
     acknowledged: int = 0                        # number of the last write that was promised; 0: none
     uncertain: list = field(default_factory=list)  # numbers after it whose fate was not told
-    read_floor: int = 0                          # the newest number that a session read must see
 
     def note(self, number, status):
         if status in ACKNOWLEDGED:
@@ -47,13 +45,12 @@ class Event:
 class Workload:
     """`with Workload(address) as load:` runs `writers` threads until the end of the block; .verify() judges."""
 
-    def __init__(self, address, writers=8, keys_each=20, prefix="load", prefer=None, keep_alive=True):
+    def __init__(self, address, writers=8, keys_each=20, prefix="load", keep_alive=True):
         self.address = address
         self.histories = {f"{prefix}-{w}-{k}": KeyHistory() for w in range(writers) for k in range(keys_each)}
         self.writers = writers
         self.keys_each = keys_each
         self.prefix = prefix
-        self.headers = {"Prefer": prefer} if prefer else {}
         self.keep_alive = keep_alive  # else a new connection for each request
         self.events = []
         self.violations = []
@@ -80,10 +77,10 @@ class Workload:
                     client.close()
                     return
                 key = f"{self.prefix}-{writer}-{k}"
-                version = self._put(client, key, number)
+                self._put(client, key, number)
                 if not self.keep_alive:
                     client.close()
-                self._get(client, key, version)
+                self._get(client, key)
                 if not self.keep_alive:
                     client.close()
 
@@ -100,22 +97,14 @@ class Workload:
         return response, status
 
     def _put(self, client, key, number):
-        response, status = self._timed("PUT", lambda: client.put(key, str(number).encode(), self.headers))
+        _, status = self._timed("PUT", lambda: client.put(key, str(number).encode()))
         self.histories[key].note(number, status)
-        if status in (200, 201):
-            self.histories[key].read_floor = number
-            return response.header("Armazem-Version")
-        return None
 
-    def _get(self, client, key, version):
-        """A session read after a write must see it; any read must see a value that was written."""
-        headers = {"Armazem-Min-Version": version} if version else {}
-        response, status = self._timed("GET", lambda: client.get(key, headers, "?raw"))
-        if status != 200:
-            return
-        number, history = int(response.body), self.histories[key]
-        if version and number < history.read_floor:
-            self._violation(f"{key}: read {number} after {history.read_floor} was acknowledged and asked for")
+    def _get(self, client, key):
+        response, status = self._timed("GET", lambda: client.get_raw(key))
+        number, acknowledged = int(response.body) if status == 200 else 0, self.histories[key].acknowledged
+        if status in (200, 404) and number < acknowledged:
+            self._violation(f"{key}: read {number} after {acknowledged} was acknowledged")
 
     def _violation(self, text):
         with self._lock:

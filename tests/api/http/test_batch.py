@@ -14,15 +14,13 @@ from support.wait import until
 from support.watching import EventStream
 
 JSON = {"Content-Type": "application/json"}
-# On a cluster as patient as one may be, so that no write is answered with 202.
-PATIENT = {**JSON, "Prefer": "wait=30"}
 
 
-def send(client, operations, headers=PATIENT):
+def send(client, operations, headers=JSON):
     return client.request("POST", "/batch", headers, json.dumps({"operations": operations}).encode())
 
 
-def batch(client, *operations, headers=PATIENT):
+def batch(client, *operations, headers=JSON):
     response = send(client, operations, headers)
     assert response.status == 200, repr(response)
     assert response.header("Content-Type") == "application/json"
@@ -164,13 +162,13 @@ def test_headers_that_do_not_fit(client):
 
 
 def test_repeated_with_the_same_idempotency_key(client, key):
-    headers = {**PATIENT, "Idempotency-Key": uuid.uuid4().hex}
+    headers = {**JSON, "Idempotency-Key": uuid.uuid4().hex}
     operations = [put(key, 1), put(key, 1), {"op": "delete", "key": key + "-no"}]
     first = batch(client, *operations, headers=headers)
     again = batch(client, *operations, headers=headers)
     assert statuses(first) == [201, 200, 404] == statuses(again)
     assert [result["version"] for result in first] == [result["version"] for result in again]
-    other = batch(client, *operations, headers={**PATIENT, "Idempotency-Key": uuid.uuid4().hex})
+    other = batch(client, *operations, headers={**JSON, "Idempotency-Key": uuid.uuid4().hex})
     assert other[0]["version"] > again[1]["version"]
 
 
@@ -292,7 +290,7 @@ def test_a_touch_is_a_change(client, server, key):
 
 def test_a_repeated_touch_is_done_once(client, key):
     client.put(key, b"x")
-    headers = {**PATIENT, "Idempotency-Key": key}
+    headers = {**JSON, "Idempotency-Key": key}
     first, = batch(client, touch(key, ttl=3600), headers=headers)
     assert batch(client, touch(key, ttl=3600), headers=headers) == [first]
 
@@ -333,7 +331,7 @@ def test_adds_of_many_clients_are_counted_once_each(server, make_client, key):
     def count(number):
         client = make_client(server)
         for turn in range(25):
-            headers = {**PATIENT, "Idempotency-Key": f"{key}-{number}-{turn}"}
+            headers = {**JSON, "Idempotency-Key": f"{key}-{number}-{turn}"}
             assert {batch(client, add(key, amount=number), headers=headers)[0]["status"] for _ in range(2)} <= {200, 201}
 
     with ThreadPoolExecutor(16) as clients:

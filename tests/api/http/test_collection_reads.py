@@ -94,11 +94,11 @@ def test_a_paged_collection_reads_like_a_flat_one(client: Client, key: str, kind
     assert (part.status, part.body) == (206, raw.body[1000:1010])
 
 
-def test_every_read_level_assembles(client: Client, plain_client: Client, key: str) -> None:
+def test_every_read_level_assembles(client: Client, key: str) -> None:
     """On a cluster, the cache has the head by the second read."""
     version = upload(client, key, "set", sample("set", 200))
     for headers in ({}, {}, {"Armazem-Min-Version": version}, {"Cache-Control": "no-cache"}):
-        answer = plain_client.get(key, headers, "?raw")
+        answer = client.get(key, headers, "?raw")
         assert (answer.body, answer.header("Armazem-Source")) == (flat("set", sample("set", 200)), "store")
 
 

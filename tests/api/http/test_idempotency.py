@@ -1,4 +1,5 @@
 """Idempotency-Key: a repeated write is applied once and answered as the first time."""
+import json
 import threading
 import uuid
 
@@ -6,6 +7,7 @@ import pytest
 
 from support.checks import assert_problem, nothing_stored, version_of
 from support.client import Client
+from support.operations import operation_path
 
 AT_ONCE = 16
 
@@ -56,6 +58,16 @@ def test_late_repetition_does_not_undo_a_newer_write(client, key, name, put):
     assert_replayed(first, put(client, key, "first", name))
     got = client.get_raw(key)
     assert got.body == b"newer" and got.header("ETag") == newer.header("ETag")
+
+
+def test_a_repetition_is_recognised_however_busy_its_key_is(client, key, name):
+    """A key's own history has at most 512 writes."""
+    first = client.put(key, b"first", name)
+    batch = json.dumps({"operations": [{"op": "put", "key": key, "value": number} for number in range(600)]}).encode()
+    assert client.request("POST", "/batch", {"Content-Type": "application/json"}, batch).status == 200
+    assert_replayed(first, client.put(key, b"first", name))
+    assert client.get(key).json() == {"value": 599}
+    assert client.request("GET", operation_path(version_of(first), key)).json()["status"] == "applied"
 
 
 @FORMS

@@ -6,7 +6,7 @@ from urllib.parse import quote, unquote_to_bytes
 import pytest
 
 from support.checks import assert_problem, nothing_stored, version_of
-from support.client import request_of
+from support.http_raw import request_bytes
 from support.keys import AWKWARD_KEYS, climbs, path_fully_encoded, path_of
 
 VECTORS = json.loads((Path(__file__).parent / "vectors/keys.json").read_text())
@@ -74,13 +74,13 @@ def test_awkward_keys_are_all_different(client, key):
 def test_every_spelling_is_the_same_key(server, client, connect, vector):
     text = bytes.fromhex(vector["key_hex"])
     connection = connect(server)
-    connection.exchange(request_of("DELETE", vector["paths"][0]))
+    connection.exchange(request_bytes("DELETE", vector["paths"][0]))
     for number, path in enumerate(vector["paths"]):
-        put = connection.exchange(request_of("PUT", path, body=b"%d" % number))
+        put = connection.exchange(request_bytes("PUT", path, body=b"%d" % number))
         assert put.status == (200 if number else 201), f"{path}: {put!r}"
         assert put.json()["key"].encode("utf-8") == text
         for other in [*vector["paths"], path_of(text)]:
-            got = connection.exchange(request_of("GET", other + "?raw"))
+            got = connection.exchange(request_bytes("GET", other + "?raw"))
             assert got.body == b"%d" % number, f"{other}: {got!r}"
     assert client.put_json(text.decode("utf-8"), "by JSON").status == 200
     assert client.delete(text).status == 204

@@ -2,8 +2,7 @@
 import pytest
 
 from support.checks import assert_problem, assert_usable, nothing_stored, version_of
-from support.client import request_of
-from support.http_raw import RawConnection
+from support.http_raw import RawConnection, request_bytes
 from support.keys import path_of
 
 GOOD_IDS = ["a", "0", "A-Za-z0-9", "._:/+=@-", "0193a1b2-c3d4-7001-8abc-0123456789ab", "x" * 128]
@@ -61,7 +60,7 @@ class TestPrefer:
 def expecting(key, size, headers=(), expectation="100-continue", target=None, method="PUT"):
     """The head alone of a request that waits for a 100."""
     fields = [("Expect", expectation), ("Content-Length", str(size)), *dict(headers).items()]
-    return request_of(method, target or path_of(key), fields)
+    return request_bytes(method, target or path_of(key), fields)
 
 
 class TestExpect:
@@ -78,7 +77,7 @@ class TestExpect:
 
     def test_with_a_chunked_body(self, server, client, key):
         with RawConnection(server.address) as connection:
-            connection.send(request_of("PUT", path_of(key), {"Expect": "100-continue", "Transfer-Encoding": "chunked"}))
+            connection.send(request_bytes("PUT", path_of(key), {"Expect": "100-continue", "Transfer-Encoding": "chunked"}))
             assert connection.read_one().status == 100
             connection.send(b"3\r\nabc\r\n0\r\n\r\n")
             assert connection.read_one().status == 201
@@ -94,7 +93,7 @@ class TestExpect:
     def test_without_a_body(self, server, client, key):
         client.put(key, b"x")
         with RawConnection(server.address) as connection:
-            connection.send(request_of("GET", path_of(key), {"Expect": "100-continue"}))
+            connection.send(request_bytes("GET", path_of(key), {"Expect": "100-continue"}))
             assert connection.read().status == 200
             assert_usable(connection)
 

@@ -235,3 +235,15 @@ def test_half_an_emoji(client: Client, key: str, cut: str, padding: int) -> None
     assert client.get(key).json() == {"value": value}
     refused = client.put_json_text(json.dumps({"key": key, "value": value}).encode())
     assert "surrogate pair" in assert_problem(refused, 400, "json-invalid")["detail"]
+
+
+@pytest.mark.parametrize("media", ["application/json", "text/plain"])
+def test_the_charset_of_a_read_fits_its_bytes(client: Client, key: str, media: str) -> None:
+    """Clients decode by the label, so a wrong one would make their next write store wrong letters."""
+    declared, fitting = f"{media}; charset=iso-8859-1", f"{media}; charset=utf-8"
+    assert client.put_json(key, '"Łódź"', content_type=declared).status == 201
+    raw = client.get_raw(key)
+    assert (raw.header("Content-Type"), raw.body.decode()) == (fitting, '"Łódź"')
+    assert client.request("GET", f"/store?prefix={key}").json()["entries"][0]["content_type"] == fitting
+    assert client.put(key, '"é"'.encode("latin-1"), {"Content-Type": declared}).status == 200
+    assert client.get_raw(key).header("Content-Type") == declared

@@ -5,7 +5,7 @@ import time
 import pytest
 
 from support.checks import assert_problem, assert_version, version_ahead, version_of
-from support.client import request_of
+from support.http_raw import request_bytes
 from support.keys import path_of
 
 CLOCK_SECONDS = 5  # how far an external server's clock may be from ours
@@ -120,7 +120,7 @@ def test_empty_value_differs_from_absent(client, key):
 def test_put_without_any_framing_is_an_empty_value(client, key, connect, server):
     """No Content-Length and no Transfer-Encoding means no body (RFC 9112 section 6.3)."""
     connection = connect(server)
-    assert connection.exchange(request_of("PUT", path_of(key))).status == 201
+    assert connection.exchange(request_bytes("PUT", path_of(key))).status == 201
     assert client.get_raw(key).body == b""
 
 

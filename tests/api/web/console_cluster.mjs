@@ -98,7 +98,7 @@ await visit('/#/cluster', WIDE, async (page) => {
   const problems = [{ problem: 'tier-unavailable', tier: 'cache', detail: 'no node answers' }];
   await standIn(page, { ...CLUSTER, '/cluster': () => ({ json: { ...cluster({ lost: false }), problems } }) });
   await page.reload();
-  await heading(page, 'The cache does not respond').waitFor();
+  await heading(page, 'The cache is off').waitFor();
   await page.getByText('no node answers').waitFor();
   await page.locator('#health', { hasText: '1 unavailable' }).waitFor();
 });

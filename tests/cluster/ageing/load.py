@@ -28,7 +28,7 @@ class Load(threading.Thread):
         numbers = itertools.count()
         while not self.stopping.wait(1 / ROUNDS_PER_SECOND):
             try:
-                client = Client(self.address, as_written=True)
+                client = Client(self.address)
                 with contextlib.closing(client), RespConnection(self.redis_address) as redis:
                     for number in itertools.islice(numbers, ROUNDS_PER_CONNECTION):
                         self.one_round(client, redis, number)

@@ -27,7 +27,7 @@ def installed():
 
 
 def client_of(cluster):
-    return contextlib.closing(Client(("127.0.0.1", cluster.settings.ports.of("nginx")), as_written=True))
+    return contextlib.closing(Client(("127.0.0.1", cluster.settings.ports.of("nginx"))))
 
 
 @pytest.fixture

@@ -25,12 +25,12 @@ def server(cluster):
 
 
 def put(cluster, key, value, headers=None):
-    with contextlib.closing(Client(cluster.api(1), as_written=True)) as client:
+    with contextlib.closing(Client(cluster.api(1))) as client:
         return client.put(key, value, headers or {"Prefer": "wait=30"}).status
 
 
 def get(cluster, key, headers=STRONG):
-    with contextlib.closing(Client(cluster.api(1), as_written=True)) as client:
+    with contextlib.closing(Client(cluster.api(1))) as client:
         answer = client.get(key, headers, "?raw")
     assert answer.status in (200, 404), repr(answer)
     return answer.body if answer.status == 200 else None

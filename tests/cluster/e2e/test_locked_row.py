@@ -26,7 +26,7 @@ def locked_row(cluster, key):
 def test_only_the_writes_of_this_key_wait(cluster):
     client = Client(cluster.front())
     key = f"locked-{time.time_ns()}"
-    until(lambda: client.put(key, b"0").status in (200, 201), 60, "a write to be applied at once")
+    assert client.put(key, b"0").status == 201
     with locked_row(cluster, key), Workload(cluster.front(), prefix=f"free-{key}") as load:
         begun = time.monotonic()
         written = 0

@@ -47,7 +47,7 @@ def told(stream, keys):
 
 @pytest.fixture
 def client(cluster):
-    made = Client(cluster.front(), as_written=True)
+    made = Client(cluster.front())
     yield made
     made.close()
 

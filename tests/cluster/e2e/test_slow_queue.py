@@ -14,7 +14,7 @@ def test_the_connection_stays_while_the_queue_has_no_quorum(cluster):
         client = Client(server.address)
 
         def write_and_count(metric):
-            assert client.put(f"no-quorum-{uuid.uuid4().hex}", b"x").status in (201, 202)
+            assert client.put(f"no-quorum-{uuid.uuid4().hex}", b"x").status == 201
             return fetch_metrics(server.address).total(metric)
         until(lambda: write_and_count("armazem_enqueuer_replies_total"), 30, "a write by the queue")
         before = write_and_count("armazem_enqueuer_unconfirmed_total")

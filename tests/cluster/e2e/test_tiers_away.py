@@ -1,88 +1,117 @@
-"""A tier is taken away completely while clients run: reads and writes go on, nothing acknowledged is lost, and afterwards
-everything converges. DESIGN: one tier may be lost; only queue and store together stop writes."""
+"""Parts are taken away while plain clients run. They never get an old value or a false success, and only the loss of the store
+makes a request fail. The fault campaign (tests/random/faults) does the same with every kind of fault."""
 import time
 
 import pytest
 
 from support.client import Client
-from support.cluster_view import converged
+from support.plain_clients import PlainClients
 from support.wait import until
-from support.workload import ACKNOWLEDGED, Workload
 
-AWAY_SECONDS = 8
-# Detecting a silent server takes a time-out, and each of them is bounded: afterwards every request must succeed again.
-WINDOW_SECONDS = {"stopped": 5, "paused": 12}
-
-TIERS = {"redis": "redis", "rabbitmq": "rabbitmq", "store": "sql"}
+WRITES = 150  # Each key of the clients is written twice by then.
 
 
 def servers(cluster, tier):
     """epmd is RabbitMQ's address book, not a broker: a broker that is gone is gone without it."""
-    return [name for name in cluster.parts(TIERS[tier]) if name != "epmd"]
+    return [name for name in cluster.parts(tier) if name != "epmd"]
+
+
+def wait_for_writes(clients, what, seconds=0):
+    begun = time.monotonic()
+    until(lambda: clients.seen(begun).writes >= WRITES and time.monotonic() > begun + seconds, 60, f"writes {what}", every=0.1)
+
+
+def assert_all_right(cluster, clients):
+    print(clients.summary())
+    assert clients.seen().wrong == []
+    cluster.wait_until_drained()
+    assert clients.final_breaches() == []
+    assert clients.ended_sessions and any(clients.adds)
 
 
 @pytest.mark.parametrize("how", ["stopped", "paused"])
-@pytest.mark.parametrize("tier", TIERS)
-def test_one_tier_away(cluster, tier, how):
+@pytest.mark.parametrize("tier", ["redis", "rabbitmq", "worker"])
+def test_no_request_fails_without(cluster, tier, how):
     names = servers(cluster, tier)
-    prefix = f"{tier}-{how}-{time.time_ns()}"
-    warm = Client(cluster.front())
-    # 202 while the workers still come back from what an earlier test did.
-    until(lambda: warm.put(f"{prefix}-known", b"0").status in (200, 201), 60, "a write to be applied at once")
-    assert warm.get(f"{prefix}-known", query="?raw").status == 200  # in the cache from now on
-    # One slow sync of the store gives 202s. Only a Redis that hangs could slow the workers, so only then do they count.
-    prefer = "wait=30" if (tier, how) == ("redis", "stopped") else None
-    with Workload(cluster.front(), prefix=prefix, prefer=prefer) as load:
-        begun = time.monotonic()
-        until(lambda: load.count("PUT", ACKNOWLEDGED) >= 200, 30, "the clients to be at work")
-        broken = time.monotonic()
+    with PlainClients(cluster.front(), f"{tier}-{how}-{time.time_ns()}") as clients:
+        wait_for_writes(clients, "before the fault")
         cluster.away(names, how)
-        settled = broken + WINDOW_SECONDS[how]
-        until(lambda: time.monotonic() > settled + AWAY_SECONDS, WINDOW_SECONDS[how] + AWAY_SECONDS + 30, "the time away")
-        healing = time.monotonic()
+        wait_for_writes(clients, f"without {tier}", seconds=5)
         cluster.back(names)
-        healed = time.monotonic()
-        until(lambda: load.count("PUT", (200, 201), since=healed) >= 200, 60, "applied writes after the healing")
-        end = time.monotonic()
+        wait_for_writes(clients, "after the fault")
+    assert_all_right(cluster, clients)
+    assert clients.seen().failed == 0
 
-    puts, gets = load.statuses("PUT", settled, healing), load.statuses("GET", settled, healing)
-    window = load.failures((*ACKNOWLEDGED, 404), broken, settled)
-    print(f"{tier} {how}: before {load.rate('PUT', ACKNOWLEDGED, begun, broken):.0f} PUT/s, "
-          f"away {load.rate('PUT', ACKNOWLEDGED, settled, healing):.0f} PUT/s {puts} GET {gets}; "
-          f"failed in the first {WINDOW_SECONDS[how]} s: {window[2] if window else 0}, "
-          f"longest gap {load.longest_gap('PUT', ACKNOWLEDGED, broken, settled):.2f} s; healed after {healed - healing:.1f} s, "
-          f"whole {load.statuses('PUT')} in {end - begun:.0f} s")
-    assert load.violations == []
-    assert set(puts) <= set(ACKNOWLEDGED), f"writes failed while {tier} was away: {puts}"
-    assert load.count("PUT", ACKNOWLEDGED, settled, healing) > 50
-    assert load.count("GET", (200,), settled, healing) > 50
-    if tier == "store":
-        assert set(puts) == {202}, "nothing can be applied without the store"
-    else:
-        assert set(gets) <= {200}, f"reads failed while {tier} was away: {gets}"
-        assert set(puts) <= {200, 201}, f"the store was there, so writes must have been applied: {puts}"
 
-    cluster.wait_until_drained()
-    seconds = converged(load, cluster.front())
-    print(f"{tier} {how}: converged {seconds:.1f} s after the clients stopped; keys checked: {len(load.histories)}")
+def test_a_short_pause_of_a_cache_node_leaves_no_old_value(cluster):
+    """It is too short for a failover, so the node keeps entries whose updates have failed."""
+    with PlainClients(cluster.front(), f"short-pause-{time.time_ns()}") as clients:
+        wait_for_writes(clients, "before the fault")
+        node, begun = cluster.redis_primary(), time.monotonic()
+        cluster.away([node], "paused")
+        until(lambda: time.monotonic() > begun + 1, 10, "the end of the pause")
+        cluster.back([node])
+        wait_for_writes(clients, "after the fault", seconds=3)
+    assert_all_right(cluster, clients)
+    assert clients.seen().failed == 0
+
+
+def test_a_prefix_delete_also_ends_what_a_dead_process_has_deleted_only_in_the_store(cluster):
+    client, key = Client(cluster.front()), f"half-deleted-{time.time_ns()}"
+    assert client.put(key, b"old").status == 201
+    until(lambda: client.get(key).header("Armazem-Source") == "cache", 90, "an answer from the cache", every=0.2)
+    commit = f"UPDATE armazem_records SET tombstone = true, value = '', content_type = '', form = 0 WHERE key = '{key}'"
+    cluster.cluster.tiers["sql"].primary().sql(commit, "armazem")
+    assert client.request("DELETE", f"/store?prefix={key}").json() == {"deleted": 0}
+    assert client.get(key).status == 404
+
+
+def test_the_cache_is_used_again_after_a_fault(cluster):
+    client, key = Client(cluster.front()), f"again-{time.time_ns()}"
+    names = servers(cluster, "redis")
+    cluster.away(names, "paused")
+    assert client.put(key, b"new").status == 201
+    assert client.get(key).header("Armazem-Source") == "store"
+    cluster.back(names)
+    until(lambda: client.get(key).header("Armazem-Source") == "cache", 90, "an answer from the cache", every=0.2)
+    assert client.get_raw(key).body == b"new"
+
+
+@pytest.mark.parametrize("how", ["stopped", "paused"])
+def test_without_the_store_requests_fail_unless_they_allow_less(cluster, how):
+    client, key = Client(cluster.api(1)), f"no-store-{time.time_ns()}"
+    assert client.put(key, b"before").status == 201
+    until(lambda: client.get(key).header("Armazem-Source") == "cache", 90, "an answer from the cache", every=0.2)
+    names = servers(cluster, "sql")
+    cluster.away(names, how)
+
+    def failure():
+        response = client.get(key)
+        return response if response.status != 200 else None
+    refused = until(failure, 30, "the end of the lease")
+    assert refused.status in (503, 504) and refused.json()["retryable"] is True, repr(refused)
+    assert client.get(key, {"Cache-Control": "max-stale"}, "?raw").body == b"before"
+    assert client.put(f"{key}-plain", b"x").status in (503, 504)
+    assert client.put(f"{key}-queued", b"queued", {"Prefer": "respond-async"}).status == 202
+    client.close()
+    cluster.back(names)
+    until(lambda: client.get_raw(f"{key}-queued").body == b"queued", 60, "the queued write to be applied")
 
 
 def test_queue_and_store_away_refuses_writes_and_says_so(cluster):
     """Both roads are gone: 503 with Retry-After promises that nothing happened."""
-    names = [*servers(cluster, "rabbitmq"), *servers(cluster, "store")]
+    names = [*servers(cluster, "rabbitmq"), *servers(cluster, "sql")]
     client = Client(cluster.front())
     key = f"both-{time.time_ns()}"
-    assert client.put(key, b"before", {"Prefer": "wait=30"}).status == 201
-    assert client.get(key, query="?raw").body == b"before"
+    assert client.put(key, b"before").status == 201
     cluster.away(names, "stopped")
 
     def refused():
-        response = client.put(key, b"after")
+        response = client.put(key, b"after", {"Prefer": "respond-async"})
         return response if response.status == 503 else None
     response = until(refused, 30, "503 for a write")
     assert response.header("Retry-After") and response.json()["retryable"] is True
-    assert client.get(key, query="?raw").body == b"before", "the cache still serves what it has"
     client.close()  # The brokers can take longer to return than NGINX keeps an idle connection.
     cluster.back(names)
-    assert client.get(key, {"Cache-Control": "no-cache"}, "?raw").body == b"before"
+    assert client.get_raw(key).body == b"before"
     until(lambda: client.put(key, b"after").status == 200, 60, "writes to work again")

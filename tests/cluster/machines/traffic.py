@@ -28,7 +28,7 @@ PROBE_SECONDS = 3
 SERVED_SECONDS = 240
 HTTP_PROBES = {
     "strong read": ("GET", {"Cache-Control": "no-cache"}, (200, 404)),
-    "write": ("PUT", {"Prefer": "wait=1"}, (200, 201, 202)),
+    "write": ("PUT", {}, (200, 201)),
 }
 REDIS_PROBES = {"Redis GET": ("GET",), "Redis SET": ("SET", VALUE)}
 # The recording clients speak no TLS, and only to 127.0.0.1.

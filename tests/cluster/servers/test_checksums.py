@@ -68,7 +68,7 @@ def use_the_damaged_primary(cluster: Cluster) -> None:
         with steadily(use_another_page):
             for words in [("GET", "account"), ("SET", "account", 1), ("HGET", "account", "a"), ("DEL", "account")] * 50:
                 answer = redis(*words)
-                assert isinstance(answer, Error) and "TRYAGAIN" not in str(answer), answer
+                assert isinstance(answer, Error) and "LOADING" not in str(answer), answer
     with contextlib.closing(Client(ClusterView(cluster).front())) as client:
         assert client.get("account", STRONG).status == 500
         assert client.put("account", b"never", {"If-Match": "*"}).status == 500

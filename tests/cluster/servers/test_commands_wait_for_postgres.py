@@ -92,9 +92,8 @@ def test_a_client_that_closes_its_sending_side_at_once_waits_for_a_slow_commit(d
         assert (redis.read(), netcat.read()) == (2, 3)
 
 
-@pytest.mark.parametrize(("flags", "word"), [((), "TRYAGAIN"), (("--redis-outage-as-restart",), "LOADING")])
-def test_the_store_stays_down(database: Database, flags: tuple[str, ...], word: str) -> None:
-    server = Server("--store", database.url, *REDIS_PORT, *store_timeouts("1s"), *flags)
+def test_the_store_stays_down(database: Database) -> None:
+    server = Server("--store", database.url, *REDIS_PORT, *store_timeouts("1s"))
     with contextlib.closing(server), RespConnection(server.start().redis_address) as redis, no_primary(database):
-        assert_error(redis("INCR", "count"), word)
-        assert_error(redis("KEYS", "*"), word)
+        assert_error(redis("INCR", "count"), "LOADING")
+        assert_error(redis("KEYS", "*"), "LOADING")

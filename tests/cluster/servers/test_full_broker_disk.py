@@ -59,7 +59,7 @@ def cluster(scratch: Path, disk: types.SimpleNamespace) -> Iterator[Cluster]:
 
 
 def client_of(cluster: Cluster) -> contextlib.closing[Client]:
-    return contextlib.closing(Client(("127.0.0.1", cluster.components["api-1"].port), as_written=True))
+    return contextlib.closing(Client(("127.0.0.1", cluster.components["api-1"].port)))
 
 
 def value_of(key: str) -> bytes:

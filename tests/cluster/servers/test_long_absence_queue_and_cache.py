@@ -28,7 +28,7 @@ def cluster(module_scratch):
 
 @pytest.fixture
 def client(cluster):
-    with contextlib.closing(Client(("127.0.0.1", cluster.components["api-1"].port), as_written=True)) as made:
+    with contextlib.closing(Client(("127.0.0.1", cluster.components["api-1"].port))) as made:
         yield made
 
 

@@ -54,7 +54,7 @@ class Started:
         return RespConnection((LOOPBACK, self.cluster.settings.ports.of("api-resp", number)))
 
     def http(self) -> contextlib.closing[Client]:
-        return contextlib.closing(Client(self.view.front(), as_written=True))
+        return contextlib.closing(Client(self.view.front()))
 
 
 @pytest.fixture(scope="module")
@@ -216,21 +216,6 @@ def test_the_port_is_turned_off_and_on_and_the_data_stays(started: Started, key:
         assert redis("GET", key) == b"kept"
 
 
-def test_the_status_warns_of_blocking_pops(started: Started) -> None:
-    code, text = start(started.cluster.settings.data, "--status")
-    assert code == 0 and "note: Redis port: a blocking pop" in text, text
-
-
-@pytest.fixture
-def with_hand_over(started: Started, module_scratch: Path) -> None:
-    config = module_scratch / "cluster.toml"
-    config.write_text("redis-proxy-hand-over = true\n")
-    started.cluster.stop()
-    code, text = start(started.cluster.settings.data, "--config", config)
-    assert code == 0, text
-
-
-@pytest.mark.usefixtures("with_hand_over")
 def test_the_jobs_of_workers_that_vanish_return_and_no_others(started: Started, key: str) -> None:
     jobs = [b"job %d" % number for number in range(10)]
     with started.balanced() as redis, contextlib.ExitStack() as stack:

@@ -77,7 +77,7 @@ def test_entries_that_come_back_from_its_disk_are_not_served(
         read_until_cached(client, "key", b"new")
     with redis(tmp_path, port):
         read_until_cached(client, "key", b"new")
-    assert fetch_metrics(server.address).value("armazem_redis_gets_total", result="other-epoch") >= 1
+    assert fetch_metrics(server.address).value("armazem_redis_gets_total", result="other-generation") >= 1
 
 
 def test_a_replica_is_not_used_and_its_entries_stay_unused_after_a_promotion(

@@ -19,13 +19,15 @@ import time
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent), str(HERE.parents[1]), str(HERE.parents[2] / "scripts")]
+sys.path[:0] = [str(HERE.parent), str(HERE.parents[1]), str(HERE.parents[2] / "scripts"),
+                str(HERE.parents[2] / "clients" / "python" / "src")]
 
 from arguments import Parser  # noqa: E402 (the path comes first)
 from cluster import Cluster, StartFailed, dumps  # noqa: E402
 from cluster.archive import state as archive_state  # noqa: E402
 from cluster.archive.tool import Tool  # noqa: E402
 from cluster.ports import FROM_BASE  # noqa: E402
+from faults import partition_kinds  # noqa: E402
 from faults.clients import Clients  # noqa: E402
 from faults import clock_kinds, disk_kinds, operator_kinds, order_kinds, postgres_kinds  # noqa: E402, F401 (add their kinds)
 from faults.element_movers import DEADLOCKS, ENOUGH, ElementMovers  # noqa: E402
@@ -38,10 +40,11 @@ from faults.recovery import Recovery, patience, redis_ports  # noqa: E402
 from faults.report import Report  # noqa: E402
 from support import disks, freezable_disks  # noqa: E402
 from support.cluster_view import ClusterView  # noqa: E402
+from support.plain_clients import PlainClients  # noqa: E402
 from support.scratch import scratch_directory  # noqa: E402
 from support.wait import SCALE, until  # noqa: E402
 
-CACHE_TTL_SECONDS = 10
+CACHE_TTL_SECONDS = 60  # the default, which limits the age of what a read with max-stale gets
 RECOVERY_SECONDS = 90   # writes and reads of all kinds succeed again within this
 WHOLE_SECONDS = 400     # every part says that it is well again; a broker on a busy machine takes minutes to start
 THROUGHPUT_SHARE = 0.1  # of the wanted rate, before each fault
@@ -54,13 +57,13 @@ class Campaign:
         self.random = random.Random(arguments.seed)
         (archive := directory / "archive").mkdir()
         archive.chmod(0o777)
-        self.cluster = Cluster.make(directory / "data", free_ports=True, apis=3, workers=3, redis_port=FROM_BASE,
-                                    options={"failover-wait": "15s", "archive": str(archive)})
+        self.cluster = Cluster.make(directory / "data", free_ports=True, apis=arguments.processes,
+                                    workers=arguments.processes, redis_port=FROM_BASE, options={"archive": str(archive)})
         self.view = ClusterView(self.cluster)
         self.histories = directory / "histories"
         self.histories.mkdir()
         self.proxies = Proxies(self.cluster)
-        self.proxies.install(self.cluster, cache_ttl=f"{CACHE_TTL_SECONDS}s")
+        self.proxies.install(self.cluster)
         nginx = self.cluster.components["nginx"]
         # Longer than a client waits for an answer. A rolling restart waits so long for the watchers of each API.
         nginx.shutdown_seconds = 15
@@ -78,6 +81,7 @@ class Campaign:
         self.no_packet_filter = packet_filter_missing()
         if not self.no_packet_filter:
             postgres_kinds.tell_apart(self.cluster.tiers["sql"].servers)
+            partition_kinds.tell_apart(self.cluster.tiers["api"].components)
         self.calm = []       # (begin, end) of the times in which everything was well
         self.dead_seen = 0   # dead letters so far
         self.deadlocks_seen = 0
@@ -109,11 +113,13 @@ class Campaign:
         self.clients = Clients([ports.of("nginx")] * 5 + apis, self.histories, self.arguments, [balanced] * 5 + direct)
         self.ledger = LedgerClients([("127.0.0.1", port) for port in [ports.of("nginx"), *apis]], self.arguments.seed,
                                     [("127.0.0.1", port) for port in [balanced, *direct]])
+        self.plain = PlainClients(self.view.front(), f"plain{self.arguments.seed}")
         self.well_since = time.monotonic()
         try:
             try:
-                for kind in self._schedule():
-                    self._one_fault(kind)
+                with self.plain:
+                    for kind in self._schedule():
+                        self._one_fault(kind)
             except (AssertionError, StartFailed) as error:  # no more faults, but the end is judged all the same
                 self.report.fail({"kind": "the cluster", "at": round(self.report.seconds(), 1)}, error)
             finally:
@@ -171,6 +177,7 @@ class Campaign:
             self._reset()
         whole = time.monotonic()
         self._wait_until_whole()
+        self._judge_plain_answers(kind, record)
         self.well_since = time.monotonic()
         record["whole"] = round(record.get("recovery", 0) + self.well_since - whole, 2)
         self._look_for_dead_letters(record)
@@ -191,9 +198,14 @@ class Campaign:
             if recovered is None:
                 raise
         record["recovery"] = round(recovered.result(), 2)
-        refused = self.clients.refused_within([(self.well_since, time.monotonic())])
-        reasons = {each["why"] for each in refused}
-        assert not (refused and kind.only_sql), f"{len(refused)} writes without a condition were refused: {reasons}"
+
+    def _judge_plain_answers(self, kind, record):
+        seen = self.plain.seen(self.well_since)
+        record |= {"plain_writes": seen.writes, "plain_failed": seen.failed, "longest_wait": round(seen.longest_wait, 1)}
+        if seen.wrong:
+            self.report.fail(record, AssertionError(f"{len(seen.wrong)} wrong answers in {seen}: {seen.wrong[:3]}"))
+        elif seen.failed and kind.unnoticed:
+            self.report.fail(record, AssertionError(f"the store was there all the time: {seen}"))
 
     def _wait_until_whole(self):
         """As an operator does it: what ended meanwhile is started again, until every part says that it is well."""
@@ -269,7 +281,9 @@ class Campaign:
         self._look_for_dead_letters(record)
         self._look_for_deadlocks(record)
         self._judge_movers(record)
-        self.pause(CACHE_TTL_SECONDS)  # the longest that an entry of the cache may be wrong
+        print("plain clients:", self.plain.summary(), flush=True)
+        if breaches := self.plain.final_breaches():
+            self.report.fail(record, AssertionError(f"{len(breaches)} breaches: {breaches[:3]} {breaches[-1]}"))
         self.clients.command("finals", 600)
         self.ledger.finish(self.histories / "ledger.json")
         self._judge_archive(record)
@@ -337,6 +351,7 @@ def parse_arguments():
     parser.add_argument("--minutes", type=float, default=3)
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(2**31))
     parser.add_argument("--clients", type=int, default=24, help="those that speak HTTP (default 24); 8 more speak the Redis protocol")
+    parser.add_argument("--processes", type=int, default=3, help="how many API processes, and how many workers (default 3)")
     parser.add_argument("--rate", type=float, default=600, help="operations per second that the clients try (default 600)")
     parser.add_argument("--report", type=Path, help="where to write the table; FILE.jsonl beside it has a line per fault")
     parser.add_argument("--keep", type=Path, help="where to keep histories and logs when something is wrong")

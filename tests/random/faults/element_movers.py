@@ -125,7 +125,7 @@ class ElementMovers:
             if not isinstance(answer, Error):
                 outcome = "ok"
                 self.done.append(job)
-            elif answer.text.startswith("TRYAGAIN"):
+            elif answer.text.startswith(("TRYAGAIN", "LOADING")):
                 outcome = "failed"
             elif "may or may not take effect" not in answer.text:
                 self.errors.append(answer.text)

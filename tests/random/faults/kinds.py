@@ -2,7 +2,7 @@
 
 A kind is a function of (campaign, random) that breaks something, yields what exactly it broke, and heals it when it is
 resumed. The campaign waits in between. `quick` kinds take seconds and are what a short run is sure to include.
-A long run begins with the `early` ones.
+A long run begins with the `early` ones. During an `unnoticed` one, no plain request may fail.
 """
 import contextlib
 import json
@@ -14,20 +14,18 @@ import time
 KINDS = {}
 
 
-def kind(name, quick=True, needs=None, early=False):
+def kind(name, quick=True, needs=None, early=False, unnoticed=False):
     """Registers a kind; `needs(campaign)` says why it is not possible here, or None."""
     def add(function):
-        KINDS[name] = Kind(name, contextlib.contextmanager(function), quick, needs, early)
+        KINDS[name] = Kind(name, contextlib.contextmanager(function), quick, needs, early, unnoticed)
         return function
     return add
 
 
 class Kind:
-    def __init__(self, name, broken, quick, needs, early):
+    def __init__(self, name, broken, quick, needs, early, unnoticed):
         self.name, self.broken, self.quick, self.needs = name, broken, quick, needs
-        self.early = early
-        # The queue takes the writes meanwhile.
-        self.only_sql = "PostgreSQL" in name or "etcd" in name
+        self.early, self.unnoticed = early, unnoticed
 
 
 # Processes: each group, in three ways.
@@ -60,22 +58,27 @@ def pause_seconds(random):
     """Mostly short: long ones show what time-outs do, and cost a campaign its time."""
     share = random.random()
     if share < 0.75:
-        return random.uniform(1, 5)
-    return random.uniform(5, 15) if share < 0.96 else random.uniform(15, 60)
+        return random.uniform(0.3, 8)
+    return random.uniform(8, 15) if share < 0.96 else random.uniform(15, 60)
+
+
+def is_optional(title):
+    """Whether the title names a part without which the cluster serves everything."""
+    return any(word in title for word in ("worker", "Redis", "RabbitMQ"))
 
 
 def add_pause_kind(title, choose, quick, pause):
-    @kind(title, quick)
+    @kind(title, quick, unnoticed=is_optional(title))
     def paused(campaign, random):
         name = choose(campaign, random)
-        seconds = pause(random) if pause else random.uniform(1, 3) if campaign.short else pause_seconds(random)
+        seconds = pause(random) if pause else random.uniform(0.3, 3) if campaign.short else pause_seconds(random)
         campaign.cluster.pause(name)
         yield f"{name} {seconds:.1f} s", seconds
         campaign.cluster.resume(name)
 
 
 def add_process_kinds(group, choose, quick=True, pause=None):
-    @kind(f"kill -9: {group}", quick)
+    @kind(f"kill -9: {group}", quick, unnoticed=is_optional(group))
     def killed(campaign, random):
         name = choose(campaign, random)
         campaign.cluster.kill(name)
@@ -84,7 +87,7 @@ def add_process_kinds(group, choose, quick=True, pause=None):
 
     add_pause_kind(f"pause: {group}", choose, quick, pause)
 
-    @kind(f"restart: {group}", quick)
+    @kind(f"restart: {group}", quick, unnoticed=is_optional(group))
     def restarted(campaign, random):
         name = choose(campaign, random)
         campaign.cluster.stop(name, say=lambda text: None)
@@ -98,11 +101,11 @@ add_process_kinds("RabbitMQ node", rabbitmq_node, quick=False)
 
 
 def add_whole_tier_kind(name, tier, quick):
-    @kind(f"kill -9: all {name}", quick=quick)
+    @kind(f"kill -9: all {name}", quick=quick, unnoticed=is_optional(name))
     def killed(campaign, random):
         names = [part for part in campaign.view.parts(tier) if part != "epmd"]
         campaign.view.away(names, "stopped")
-        yield ", ".join(names), random.uniform(0.5, 3)
+        yield ", ".join(names), random.uniform(0.5, 8)
         campaign.cluster.start(tier)
 
 
@@ -259,4 +262,5 @@ def distribution_ports(campaign, random):
 add_partition_kind("RabbitMQ nodes from each other", distribution_ports, (1, 5))
 add_partition_kind("RabbitMQ node from its clients", port_of("rabbitmq", (1, 2, 3)), (1, 8))
 add_partition_kind("Redis primary from everybody", redis_ports, (1, 8))
-add_partition_kind("API from NGINX and clients", port_of("api", (1, 2, 3)), (1, 6))
+add_partition_kind("API from NGINX and clients",
+                   lambda campaign, random: [campaign.cluster.components[one_of("api")(campaign, random)].port], (1, 6))

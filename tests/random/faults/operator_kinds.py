@@ -74,7 +74,7 @@ class ExpiringValues:
     """Values that live for half an hour, beside the recorded history, in which nothing may expire."""
 
     def __init__(self, campaign, name):
-        self.client = Client(campaign.view.front(), as_written=True)
+        self.client = Client(campaign.view.front())
         self.prefix = f"ttl-{campaign.arguments.seed}-{campaign.report.seconds():.3f}-{name}"
         self.keys = []
 

@@ -1,4 +1,4 @@
-"""Faults that could give old reads, or let a write with 202 lose to an earlier one."""
+"""Faults that could give old reads, or let a queued write lose to an earlier one."""
 
 import contextlib
 import signal

@@ -37,6 +37,7 @@ def etcd_leader(campaign, random):
 
 
 add_process_kinds("PostgreSQL primary", primary, quick=False, pause=lambda random: random.uniform(1, 30))
+add_pause_kind("pause: PostgreSQL primary, briefly", primary, quick=True, pause=lambda random: random.uniform(0.3, 8))
 add_pause_kind("pause: PostgreSQL primary, for a minute", primary, quick=False, pause=lambda random: 60)
 add_process_kinds("PostgreSQL standby", standby, quick=False)
 add_process_kinds("etcd leader", etcd_leader, quick=False)

@@ -26,11 +26,10 @@ class Proxies:
             self.port[name] = int(port)
         self.lock = threading.Lock()
 
-    def install(self, cluster, **settings):
-        """`settings` are added to what our processes are told."""
+    def install(self, cluster):
         for part in cluster.components.values():
             if part.name.startswith(("api-", "worker-")):
-                self._after_prepare(part, lambda part=part: self._redirect(part, settings))
+                self._after_prepare(part, lambda part=part: self._redirect(part))
             elif part.name in self.redis:
                 # Whoever asks the cluster where a key is must be sent to the proxy.
                 line = f"cluster-announce-port {self.port[part.name]}\n"
@@ -45,14 +44,13 @@ class Proxies:
             then()
         part.prepare = both
 
-    def _redirect(self, part, settings):
+    def _redirect(self, part):
         path = part.home / "armazem.toml"
         text = path.read_text()
         for name, port in self.real.items():
             text = re.sub(rf"(127\.0\.0\.1:){port}\b", rf"\g<1>{self.port[name]}", text)
         # The proxy reads the messages of the server, so they must not be encrypted; without this libpq would ask first.
         text = re.sub(r'(store = "[^"?]*)"', r'\1?sslmode=disable"', text)
-        text += "".join(f'{name.replace("_", "-")} = "{value}"\n' for name, value in settings.items())
         path.write_text(text)
 
     def command(self, name, *words):

@@ -80,13 +80,14 @@ void RecordingClient::one_operation() {
   if (!lease.may_write) return read(lease, any_level(lease.key));
   write(lease);
   // A store that shares reads, or answers writes too early, is wrong for a moment only.
-  if (chance(50) && run_.pool.take_again(lease)) read(lease, Level::strong);
+  if (chance(50) && run_.pool.take_again(lease)) read(lease, chance(50) ? Level::strong : Level::cached);
 }
 
 Level RecordingClient::any_level(std::uint32_t key) {
   const std::uint64_t share = random_() % 100;
-  if (share < 35) return Level::strong;
-  return share < 65 && tokens_.contains(key) ? Level::session : Level::cached;
+  if (share < 25) return Level::strong;
+  if (share < 30) return Level::stale;
+  return share < 45 && tokens_.contains(key) ? Level::session : Level::cached;
 }
 
 void RecordingClient::read(const Lease& lease, Level level) {
@@ -98,6 +99,8 @@ void RecordingClient::read(const Lease& lease, Level level) {
   std::string headers;
   if (level == Level::strong) {
     headers = "Cache-Control: no-cache\r\n";
+  } else if (level == Level::stale) {
+    headers = "Cache-Control: max-stale\r\n";
   } else if (level == Level::session) {
     event.min_version = tokens_[lease.key];
     headers = "Armazem-Min-Version: " + event.min_version.text() + "\r\n";
@@ -170,12 +173,14 @@ Version RecordingClient::attempt_all(Event& event, const std::string& request, b
     event.returned_us = run_.now_us();
     event.status = static_cast<std::uint16_t>(answer.status);
     const bool nothing_to_delete = answer.status == 404 && event.kind == Kind::remove;
-    if (answer.status == 200 || answer.status == 201 || answer.status == 204 || nothing_to_delete) {
+    // A client that has not asked for a 202 takes any 2xx for success.
+    const bool is_queued = answer.status == 202 && request.contains("\r\nPrefer: ");
+    if ((answer.status / 100 == 2 && !is_queued) || nothing_to_delete) {
       event.outcome = Outcome::ok;
       event.version = version_in(answer.version);
       return {};
     }
-    if (answer.status == 202) {
+    if (is_queued) {
       event.outcome = Outcome::accepted;
       operation = version_in(answer.version);
       if (!any_unknown) event.version = operation;  // else it may have any of several stamps

@@ -33,7 +33,7 @@ class Recovery:
     def complaint(self):
         """None when one round of everything succeeds, else what did not."""
         for address in [self.front, *self.apis]:
-            client = Client(address, as_written=True)
+            client = Client(address)
             try:
                 complaint = self._round(client, f"probe-{next(self.numbers)}")
             except (Closed, AssertionError, OSError) as error:
@@ -58,8 +58,7 @@ class Recovery:
 
     @staticmethod
     def _round(client, key):
-        wait = {"Prefer": "wait=10"}
-        put = client.put(key, b"1", wait)
+        put = client.put(key, b"1")
         if put.status not in APPLIED:
             return f"PUT {put.status}"
         version = put.header("Armazem-Version")
@@ -71,7 +70,7 @@ class Recovery:
         swapped = client.put(key, b"2", {"If-Match": f'"{version}"'})
         if swapped.status not in APPLIED:
             return f"conditional PUT {swapped.status}"
-        removed = client.delete(key, wait)
+        removed = client.delete(key)
         return None if removed.status == 204 else f"DELETE {removed.status}"
 
     def wait(self, seconds):

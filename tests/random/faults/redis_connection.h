@@ -17,7 +17,8 @@ struct RedisAnswer {
   std::string text;
 
   [[nodiscard]] bool had_no_effect() const {
-    return kind == Kind::not_sent || (kind == Kind::error && text.starts_with("TRYAGAIN"));
+    const bool is_refusal = text.starts_with("TRYAGAIN") || text.starts_with("LOADING");
+    return kind == Kind::not_sent || (kind == Kind::error && is_refusal);
   }
 };
 

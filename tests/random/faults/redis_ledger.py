@@ -68,7 +68,7 @@ class RedisJobs:
             answer = redis("INCR", self.counter)
             if isinstance(answer, int):
                 outcome, total = "ok", answer
-            elif isinstance(answer, Error) and answer.text.startswith("TRYAGAIN"):
+            elif isinstance(answer, Error) and answer.text.startswith(("TRYAGAIN", "LOADING")):
                 outcome = "failed"
         span = {"invoked_us": begun, "returned_us": time.monotonic_ns() // 1000}
         self.adds.append({**span, "outcome": outcome, "sum": total})

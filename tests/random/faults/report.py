@@ -44,8 +44,9 @@ class Report:
 
     def end(self, record):
         if "failed" not in record:
-            print(f"  {record['what']}; recovered after {record['recovery']:.1f} s, whole after {record['whole']:.1f} s",
-                  flush=True)
+            print(f"  {record['what']}; recovered after {record['recovery']:.1f} s, whole after {record['whole']:.1f} s; "
+                  f"{record['plain_writes']} plain writes, {record['plain_failed']} requests failed, "
+                  f"longest wait {record['longest_wait']} s", flush=True)
             self.faults.append(record)
         if self.lines:
             print(json.dumps(record), file=self.lines, flush=True)

@@ -145,8 +145,8 @@ ArmazemJobQueueGrowing:
   quiet: {'armazem_key_length{instance="a",db="0",key="jobs"}': 0x9 9000-100x25}
 ArmazemCacheAway:
   at: 5m
-  fires: {'armazem_redis_breakers_open{instance="a"}': 0 2x10}
-  quiet: {'armazem_redis_breakers_open{instance="a"}': 0 0 0 0 2 0x10}
+  fires: {'armazem_cache_off{instance="a"}': 0 1x10}
+  quiet: {'armazem_cache_off{instance="a"}': 0 0 0 0 1 0x10}
 ArmazemCacheWriteFailures:
   at: 15m
   fires: {'armazem_cache_write_failures_total{instance="a"}': 0+2x20}

@@ -16,12 +16,12 @@ STRONG = {"Cache-Control": "no-cache"}
 
 
 def put(stack, key, value):
-    with contextlib.closing(Client(stack.front(), as_written=True)) as client:
+    with contextlib.closing(Client(stack.front())) as client:
         assert client.put(key, value, {"Prefer": "wait=30"}).status in (200, 201)
 
 
 def get(stack, key, headers):
-    with contextlib.closing(Client(stack.front(), as_written=True)) as client:
+    with contextlib.closing(Client(stack.front())) as client:
         answer = client.get(key, headers, "?raw")
     assert answer.status == 200, repr(answer)
     return answer.body

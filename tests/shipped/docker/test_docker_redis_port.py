@@ -34,7 +34,7 @@ def test_the_first_start_checks_the_port_and_prints_a_line_that_works(stack: Sta
     [line] = re.findall(r"redis-cli .*", words)
     connect(stack).close()
     assert subprocess.run(line, shell=True, capture_output=True, text=True, timeout=60, check=True).stdout == "OK\n"
-    with contextlib.closing(Client(stack.front(), as_written=True)) as client:
+    with contextlib.closing(Client(stack.front())) as client:
         assert client.get("hello", {"Cache-Control": "no-cache"}, "?raw").body == b"world"
 
 

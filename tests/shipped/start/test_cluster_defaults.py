@@ -1,16 +1,12 @@
 """What a new cluster gets without a setting."""
 
-import re
 from pathlib import Path
 
 import pytest
 
-from cluster import memory, redundancy
+from cluster import memory
 from cluster.front import Front
-from cluster.settings import ROOT, Settings
 from containers.layout import Deployment
-
-HAND_OVER = "redis-proxy-hand-over"
 
 
 @pytest.mark.parametrize(
@@ -34,28 +30,7 @@ def test_nginx_waits_longer_than_the_api(values: dict[str, str], read: str, writ
     assert (found["READ_SECONDS"], found["WRITE_SECONDS"]) == (read, write)
 
 
-@pytest.mark.parametrize("kind", [Settings, Deployment])
-def test_the_hand_over_needs_its_setting(kind: type[Settings], tmp_path: Path) -> None:
-    """It ends the connection of a client that pauses, which programs for 0.4.0 may do."""
-    data, config = tmp_path / "data", tmp_path / "cluster.toml"
-    assert HAND_OVER not in kind.make(data, redis_port=6379).choices.values
-    config.write_text(f"{HAND_OVER} = true")
-    assert HAND_OVER in kind.make(data, redis_port=6379, options={"config": str(config)}).choices.values
-
-
-@pytest.mark.parametrize(
-    ("port", "values", "warns"), [(0, {}, False), (6379, {}, True), (6379, {HAND_OVER: "true"}, False)]
-)
-def test_the_status_warns_of_blocking_pops(port: int, values: dict[str, str], warns: bool) -> None:
-    risks = redundancy.of_redis_port(port, values)
-    assert [HAND_OVER in str(risk) for risk in risks] == [True] * warns
-    assert not redundancy.is_failure(risks)
-
-
-def test_each_example_with_a_redis_port_has_the_hand_over() -> None:
-    pages = [ROOT / "README.md", *ROOT.glob("docs/**/*.md")]
-    blocks = [block for page in pages for block in page.read_text().split("```")[1::2]]
-    opening = [
-        one for one in blocks if re.search(r"--(cluster|docker) .*--redis-port|(?s:\[settings].*redis-port)", one)
-    ]
-    assert opening and all(f"{HAND_OVER} = true" in block for block in opening)
+def test_containers_get_the_tested_store_and_keep_the_one_that_they_have(tmp_path: Path) -> None:
+    assert Deployment.make(tmp_path / "new").choices.store == "patroni"
+    Deployment.make(tmp_path / "existing", store="cockroach").save()
+    assert Deployment.make(tmp_path / "existing").choices.store == "cockroach"

@@ -70,6 +70,7 @@ step_product() {
   ctests -L 'contract|cluster'
   released_data
   cluster_in_short
+  pytests "plain clients through faults" 1 tests/cluster/e2e/test_tiers_away.py -k "short_pause or worker-stopped or prefix"
 }
 step_web() {
   build_release
@@ -189,7 +190,7 @@ step_cluster_current() {
   pytests "versions of the current servers" 1 tests/cluster/current || return
   ctests -L 'contract|cluster'
   cluster_in_short
-  pytests "the current servers lose RabbitMQ" 1 "tests/cluster/e2e/test_tiers_away.py::test_one_tier_away[rabbitmq-stopped]"
+  pytests "the current servers lose RabbitMQ" 1 "tests/cluster/e2e/test_tiers_away.py::test_no_request_fails_without[rabbitmq-stopped]"
   stop_cluster
   pytests "lost and full disks of the current brokers, and doctor" 3 tests/cluster/servers/test_{{lost,full}_broker_disk,doctor_*}.py
 }

@@ -95,7 +95,7 @@ class Writes:
             with self.entrance.connected() as redis:
                 return redis("SET", key, "1")
         login = {"Authorization": f"Bearer {self.entrance.api_key}"} if self.entrance.api_key else {}
-        with contextlib.closing(Client(self.entrance.http, as_written=True)) as http:
+        with contextlib.closing(Client(self.entrance.http)) as http:
             return http.put(key, b"1", {"Prefer": way, **login}).status
 
     def await_more(self, count: int = 20) -> None:
