@@ -1,8 +1,10 @@
 """Runs Patroni, with a fix that Debian 12 does not have. Before version 3.0.3, a primary that was paused for longer than its
-lease overwrote the leader's key of the new primary. Writes that the new one had acknowledged were then lost.
+lease overwrote the leader's key of the new primary, or took it when it was missing. Writes that the new one had acknowledged
+were then lost.
 
 It also adds the free space of the disk to the node's status, for guard/full_disk.py, and keeps the synchronous standby
 while the primary's disk hangs."""
+import json
 import os
 import subprocess
 import time
@@ -10,16 +12,33 @@ import time
 from patroni.__main__ import main
 from patroni.api import RestApiHandler
 from patroni.dcs import catch_return_false_exception
-from patroni.dcs.etcd3 import Etcd3, Etcd3Error, base64_encode
+from patroni.dcs.etcd3 import Etcd3, Etcd3Client, Etcd3Error, base64_decode, base64_encode
 from patroni.ha import Ha
 from patroni.version import __version__
 
 DISK_SECONDS = 2
 
 
+def was_replaced(dcs, retry=None):
+    """Whether another node has been promoted since this one. The leader's key cannot tell, because a paused leader of etcd
+    may revoke all leases when it goes on. But each node names itself in the key `sync` before its promotion.
+
+    Patroni's own reads may be old, so this one goes through etcd's leader."""
+    call = Etcd3Client._handle_auth_errors(Etcd3Client.call_rpc)
+    found = call(dcs._client, "/kv/range", {"key": base64_encode(dcs.sync_path)}, retry=retry)
+    return any(json.loads(base64_decode(one["value"])).get("leader") not in (None, dcs._name) for one in found.get("kvs", []))
+
+
+def race_unless_replaced(self, patronis_own=Ha.is_healthiest_node):
+    """Patroni lets every running primary take a missing key."""
+    if self.state_handler.is_leader() and self.dcs._run_and_handle_exceptions(was_replaced, self.dcs, retry=None):
+        return False
+    return patronis_own(self)
+
+
 @catch_return_false_exception
 def renew_leader_key(self):
-    """With a new lease, the key is only written if it still names this node, or if there is none. All calls share one
+    """With a new lease, the key is only written if it still names this node, or if no node has followed. All calls share one
     'retry_timeout', so that a primary without etcd knows it well before its lease ends."""
     end = time.monotonic() + self._retry.deadline
 
@@ -36,7 +55,7 @@ def renew_leader_key(self):
     key, name = base64_encode(self.leader_path), base64_encode(self._name)
     is_ours = {"key": key, "target": "VALUE", "value": name}
     return bool(ask(self._client.txn, is_ours, {"request_put": {"key": key, "value": name, "lease": self._lease}})
-                or ask(self._client.put, self.leader_path, self._name, self._lease, 0))
+                or not ask(was_replaced, self) and ask(self._client.put, self.leader_path, self._name, self._lease, 0))
 
 
 def status_with_free_bytes(self, *arguments, patronis_own=RestApiHandler.get_postgresql_status, **named):
@@ -69,6 +88,7 @@ Ha.process_sync_replication = choose_standby_unless_disk_hangs
 RestApiHandler.get_postgresql_status = status_with_free_bytes
 if tuple(map(int, __version__.split(".")[:3])) < (3, 0, 3):
     Etcd3._update_leader = renew_leader_key
+    Ha.is_healthiest_node = race_unless_replaced
 
 if __name__ == "__main__":
     main()

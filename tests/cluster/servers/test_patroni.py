@@ -29,19 +29,33 @@ def sql(cluster):
     return cluster.tiers["sql"]
 
 
-@pytest.mark.parametrize("holder, renewed", [("postgres-1", True), (None, True), ("postgres-2", False)])
-def test_a_primary_with_a_new_lease_takes_no_key_of_another(sql, monkeypatch, holder, renewed):
-    """It was paused for so long that another one may have acknowledged writes. Patroni gets a new lease before it looks."""
+@pytest.fixture
+def node(sql, monkeypatch):
+    """The client of etcd in a primary that was paused for so long that another one may have acknowledged writes."""
     if patroni_node.Etcd3._update_leader is not patroni_node.renew_leader_key:
         pytest.skip("this version of Patroni compares the key itself")
     # The watcher is a thread that cannot be stopped, and prints errors once etcd is gone.
     monkeypatch.setattr("patroni.dcs.etcd3.PatroniEtcd3Client.start_watcher", lambda client: None)
     password = sql.servers[0].settings.secret("etcd")
-    node = patroni_node.Etcd3({"hosts": [f"127.0.0.1:{sql.etcd[0].port}"], "username": "root", "password": password, "ttl": 20,
+    return patroni_node.Etcd3({"hosts": [f"127.0.0.1:{sql.etcd[0].port}"], "username": "root", "password": password, "ttl": 20,
                                "retry_timeout": 5, "loop_wait": 2, "scope": uuid.uuid4().hex, "name": "postgres-1"})
+
+
+@pytest.mark.parametrize("holder, renewed", [("postgres-1", True), (None, True), ("postgres-2", False)])
+def test_a_primary_with_a_new_lease_takes_no_key_of_another(node, holder, renewed):
+    """Patroni gets a new lease before it looks."""
     if holder:
         node._client.put(node.leader_path, holder)
     assert node._update_leader() is renewed
+
+
+@pytest.mark.parametrize("promoted, leads", [("postgres-1", True), ("postgres-2", False)])
+def test_a_replaced_primary_takes_no_missing_key(node, promoted, leads):
+    """A leader of etcd that was paused with it has revoked the new primary's lease."""
+    node.write_sync_state(promoted, "postgres-3")
+    racing = SimpleNamespace(dcs=node, state_handler=SimpleNamespace(is_leader=lambda: True))
+    assert patroni_node.race_unless_replaced(racing, lambda _: True) is leads
+    assert node._update_leader() is leads
 
 
 def test_log_files_are_small(sql):
