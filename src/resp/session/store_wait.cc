@@ -51,7 +51,8 @@ std::string store_error(const Error& error) {
 }
 
 bool closes_at(const Session& session, ErrorCode failure) noexcept {
-  if (failure == ErrorCode::outcome_unknown) return true;
+  // One server has no failover to outlast, and its pipelines must not depend on the success of a sync.
+  if (failure == ErrorCode::outcome_unknown) return !session.services.is_alone;
   return is_outage(failure) && !is_still_wanted(session);
 }
 

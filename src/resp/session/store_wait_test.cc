@@ -52,7 +52,8 @@ TEST_F(StoreWaitTest, NoFurtherWriteBeginsWhenTheClientHasGivenUp) {
   EXPECT_EQ(other_.ask_in_turn({"SELECT 1", "GET a"}), bulk_of("1"));
 }
 
-TEST_F(StoreWaitTest, AnOutageLooksLikeARestart) {
+TEST_F(StoreWaitTest, AnOutageOfASharedStoreLooksLikeARestart) {
+  services_.is_alone = false;
   store_.lose_answers(1);
   std::string out;
   EXPECT_TRUE(client_.advance(client_.plan_all({"INCR n"}), out).closes);
