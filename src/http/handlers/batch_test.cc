@@ -235,10 +235,10 @@ TEST_F(BatchTest, ABatchThatWaitedTooLongChangesNothing) {
 }
 
 TEST_F(BatchTest, AfterAFailureTheKeysOthersAreNotTried) {
-  store_.fail_next(1, {ErrorCode::unavailable, "away"});
+  store_.fail_next(1, {ErrorCode::storage_full, "no room"});
   const json::array all = results(R"({"op":"put","key":"a","value":1},{"op":"put","key":"a","value":2})");
   EXPECT_EQ(statuses(all), "503 503 ");
-  EXPECT_EQ(slug_of(all[0]), "store-unavailable");
+  EXPECT_EQ(slug_of(all[0]), "store-full");
   EXPECT_EQ(slug_of(all[1]), "overloaded");
   EXPECT_EQ(stored("a"), "(none)");
 }

@@ -107,7 +107,7 @@ TEST_F(BlockingRunnerTest, AMoveWithAnUnknownOutcomeIsNotRepeated) {
   begin_waiting("blmove queue active left left 0");
   push_unseen("first second");
   store_.lose_answers(1);
-  EXPECT_THAT(end().answer.value_or(""), testing::StartsWith("-ERR the command may or may not"));
+  EXPECT_EQ(end().answer.value_or(""), "") << "the connection closes without an answer";
   EXPECT_EQ(other_.ask("llen active"), ":1\r\n");
 }
 

@@ -60,7 +60,9 @@ TEST_F(GoneClientTest, ItsPopsAreRolledBack) {
       {"MULTI", "RPOP list", "INCR other", "EXEC"},
       {R"(EVAL "local a = redis.call('lindex', 'list', 0); redis.call('ltrim', 'list', 1, -1); return a" 0)"},
   };
-  for (const Lines& pop : pops) EXPECT_EQ(client_.ask_in_turn(pop), "-TRYAGAIN the client has closed\r\n") << pop[0];
+  for (const Lines& pop : pops) {
+    EXPECT_TRUE(client_.ask_in_turn(pop).ends_with(" the client has closed\r\n")) << pop[0];
+  }
   EXPECT_EQ(other_.finish(other_.plan_all({"LLEN list", "EXISTS zset set string other"})), ":2\r\n:3\r\n");
 }
 

@@ -27,7 +27,7 @@ def test_a_file_as_editors_save_it(volume: Volume, encoding: str) -> None:
     (volume.path / "more.conf").write_text("maxclients 7\nreplicaof NO ONE\naclfile ''\nnotify-keyspace-events Ex\n")
     with volume.ours("redis.conf", "--daemonize no", "--save", "60", "1", "--maxclients", "77") as redis:
         assert_password(redis, "a b#")
-        assert redis("CONFIG", "GET", "maxclients", "notify-*", "dir")[1::2] == [b"77", b"xE", bytes(volume.path)]
+        assert redis("CONFIG", "GET", "maxclients", "notify-*", "dir")[1::2] == [bytes(volume.path), b"77", b"xE"]
     assert "nothing is evicted" in volume.log() and "daemonize maxmemory replicaof save" in volume.log()
 
 

@@ -65,7 +65,7 @@ def test_head_is_get_without_body(client, key, query):
     got = client.get(key, query=query)
     head = client.head(key, query=query)
     assert head.status == 200 and head.body == b""
-    dated = {"date", "x-request-id"}
+    dated = {"date", "x-request-id", "age", "armazem-source"}  # The second answer may come from a cache.
     assert {(n.lower(), v) for n, v in head.headers if n.lower() not in dated} == \
            {(n.lower(), v) for n, v in got.headers if n.lower() not in dated}
     assert head.header("Content-Length") == str(len(got.body))

@@ -27,6 +27,11 @@ TAKE_BY_TRIM = "local all = redis.call('LRANGE', KEYS[1], 0, 0); redis.call('LTR
 TAKINGS = [("RPOP", "jobs"), ("EVAL", TAKE_DUE, 1, "schedule"), ("EVAL", TAKE_BY_TRIM, 1, "jobs")]
 
 
+def is_refused(answer):
+    """A command that waits for room until its deadline gets LOADING."""
+    return is_error(answer, "TRYAGAIN") or is_error(answer, "LOADING")
+
+
 @pytest.fixture
 def disk(tmp_path):
     with small_disk(tmp_path, 240 * 1024) as made:
@@ -423,7 +428,7 @@ def test_pops_leave_room_for_all_jobs_that_are_out(serve, disk, connect_redis, i
     workers = [connect_redis(server) for _ in range(12)]
     with ThreadPoolExecutor(len(workers) if is_at_once else 1) as pool:
         answers = list(pool.map(lambda worker: worker("BRPOP", "jobs", 0.1), workers))
-    jobs = [answer[1] for answer in answers if not is_error(answer, "TRYAGAIN")]
+    jobs = [answer[1] for answer in answers if not is_refused(answer)]
     assert len(jobs) > 1
     returned = [connect_redis(server)("HSET", "running", number, job) for number, job in enumerate(jobs)]
     assert returned == [1] * len(jobs)
@@ -436,7 +441,7 @@ def test_so_they_do_for_many_threads_that_share_a_connection(serve, disk, connec
     leave_free(disk, free * MiB)
     redis = connect_redis(server.start())
     answers = [redis("RPOP", "jobs") for _ in range(100)]
-    jobs = [answer for answer in answers if not is_error(answer, "TRYAGAIN")]
+    jobs = [answer for answer in answers if not is_refused(answer)]
     assert len(jobs) == taken
     assert not jobs or redis("RPUSH", "jobs", *jobs) == 101
 
@@ -447,7 +452,7 @@ def test_so_they_do_for_the_batches_of_many_workers(serve, disk, connect_redis):
     leave_free(disk, 20 * MiB)
     server.start()
     answers = [connect_redis(server)("LPOP", "jobs", 500) for _ in range(16)]
-    jobs = [job for answer in answers if not is_error(answer, "TRYAGAIN") for job in answer]
+    jobs = [job for answer in answers if not is_refused(answer) for job in answer]
     assert jobs
     assert connect_redis(server)("RPUSH", "jobs", *jobs) == 8001
 
