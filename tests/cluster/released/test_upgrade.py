@@ -106,7 +106,8 @@ def test_from_the_last_release_under_load(last_release: Path, scratch: Path, tmp
             print(shell.succeeds(guide("./start.sh --cluster --rolling-restart")))
             gap = load.longest_gap("PUT", ACKNOWLEDGED, begun, time.monotonic())
         print(f"PUT {load.statuses('PUT')}, GET {load.statuses('GET')}, longest gap {gap:.1f} s")
-        assert set(load.statuses("PUT")) <= set(ACKNOWLEDGED) and load.violations == []
+        # An API process of 0.6.0 answers 202 when a worker is late.
+        assert set(load.statuses("PUT")) <= {*ACKNOWLEDGED, 202} and load.violations == []
         assert set(load.statuses("GET")) <= ({200, 503} if restarts_servers else {200})
         converged(load, view.front())
         assert "\nok: " in shell.succeeds(STATUS)
