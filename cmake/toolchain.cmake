@@ -42,5 +42,6 @@ list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER sh "${CMAKE_CURRENT_LIST_DIR}/compile.s
 
 find_program(ARMAZEM_MOLD mold)
 if(ARMAZEM_MOLD)
-  add_link_options(-fuse-ld=mold)
+  # Debian 13's mold cannot read the linker script with which GCC adds libatomic, and no program here needs that.
+  add_link_options(-fuse-ld=mold $<$<CXX_COMPILER_ID:GNU>:-fno-link-libatomic>)
 endif()
