@@ -11,7 +11,7 @@ import time
 
 from patroni.__main__ import main
 from patroni.api import RestApiHandler
-from patroni.dcs import catch_return_false_exception
+from patroni.dcs import ReturnFalseException, catch_return_false_exception
 from patroni.dcs.etcd3 import Etcd3, Etcd3Client, Etcd3Error, base64_decode, base64_encode
 from patroni.ha import Ha
 from patroni.version import __version__
@@ -31,8 +31,11 @@ def was_replaced(dcs, retry=None):
 
 def race_unless_replaced(self, patronis_own=Ha.is_healthiest_node):
     """Patroni lets every running primary take a missing key."""
-    if self.state_handler.is_leader() and self.dcs._run_and_handle_exceptions(was_replaced, self.dcs, retry=None):
-        return False
+    try:
+        if self.state_handler.is_leader() and self.dcs._run_and_handle_exceptions(was_replaced, self.dcs):
+            return False
+    except ReturnFalseException as error:
+        raise Etcd3Error("etcd does not say which node was promoted last") from error
     return patronis_own(self)
 
 
