@@ -97,7 +97,7 @@ CacheGeneration CacheGenerations::last_seen() const {
 }
 
 TierHealth CacheGenerations::health() const {
-  const TierHealth nodes = cache_->health();
+  TierHealth nodes = cache_->health();
   if (is_in_use()) return nodes;
   const char* const why = store_is_away() ? "until the store answers"
                           : nodes.ok      ? "until its next generation begins"

@@ -94,9 +94,12 @@ bool declares_other_text(std::string_view bytes, std::string_view content_type) 
 }
 
 std::optional<std::string> relabelled_as_utf8(std::string_view bytes, std::string_view content_type) {
-  if (!declares_other_text(bytes, content_type)) return std::nullopt;
+  if (has_no_other_charset(content_type)) return std::nullopt;
   const auto media = parse_media_type(content_type);
-  if (!media || !media->charset) return std::nullopt;
+  if (!media || !media->charset || equal_ignoring_case(*media->charset, utf8_charset)) return std::nullopt;
+  // Clients may know a charset that we do not.
+  const auto is_ascii = [](char c) { return static_cast<unsigned char>(c) < 0x80; };
+  if (std::ranges::all_of(bytes, is_ascii) && !declares_other_text(bytes, content_type)) return std::nullopt;
   const auto at = static_cast<std::size_t>(media->charset->data() - content_type.data());
   return std::string(content_type).replace(at, media->charset->size(), "utf-8");
 }

@@ -237,6 +237,12 @@ def test_half_an_emoji(client: Client, key: str, cut: str, padding: int) -> None
     assert "surrogate pair" in assert_problem(refused, 400, "json-invalid")["detail"]
 
 
+@pytest.mark.parametrize(("charset", "mark"), [("cp850", ""), ("us-ascii", ""), ("iso-8859-1", "\ufeff")])
+def test_text_that_counts_as_utf_8_is_labelled_so(client: Client, key: str, charset: str, mark: str) -> None:
+    client.put(key, f"{mark}ação".encode(), {"Content-Type": f"text/plain; charset={charset}"})
+    assert client.get_raw(key).header("Content-Type") == "text/plain; charset=utf-8"
+
+
 @pytest.mark.parametrize("media", ["application/json", "text/plain"])
 def test_the_charset_of_a_read_fits_its_bytes(client: Client, key: str, media: str) -> None:
     """Clients decode by the label, so a wrong one would make their next write store wrong letters."""
