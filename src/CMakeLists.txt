@@ -1,5 +1,5 @@
 # Arrows point one way: core <- collections, algorithms, async <- io; core, async <- ports <- service <- http,
-# resp, worker; io <- access <- server, monitoring <- http, resp; adapters and archive see ports; app sees all.
+# resp, worker; io <- access <- server <- admission, monitoring <- http, resp; adapters and archive see ports; app sees all.
 add_subdirectory(core)
 add_subdirectory(collections)
 add_subdirectory(algorithms)
@@ -13,6 +13,7 @@ add_subdirectory(service)
 add_subdirectory(worker)
 add_subdirectory(access)
 add_subdirectory(server)
+add_subdirectory(admission)
 add_subdirectory(client)
 add_subdirectory(monitoring)
 add_subdirectory(http)

@@ -11,14 +11,14 @@
 
 namespace armazem {
 
-ConnectionBudget connection_budget(const Settings& settings, Clients& clients, MemoryBudget& memory) {
+ConnectionBudget connection_budget(const Settings& settings, Clients& clients, admission::Gate& gate) {
   const http::ServerOptions& server = settings.server;
   return {clients,
           server.connections_max,
           server.connections_per_address_max,
           server.trusted_proxies,
           automatic_socket_buffer(),
-          [&memory] { return memory.holds_another_connection(); }};
+          [&gate] { return gate.container.holds_another_connection(); }};
 }
 
 std::string memory_as_text(const Settings& settings) {
@@ -28,7 +28,8 @@ std::string memory_as_text(const Settings& settings) {
   const std::size_t object =
       settings.archive.change_bytes_max + settings.archive.slice_bytes_max + settings.value_bytes_max;
   const std::size_t archive_bytes = settings.archive_url.empty() ? 0 : 3 * object;
-  const std::size_t budget_bytes = MemoryBudget(settings.memory).max();
+  const admission::MemoryPool::Sizes sizes = admission::sizes_of(settings.memory);
+  const std::size_t budget_bytes = sizes.pool_bytes + sizes.overdraft_bytes;
   const std::pair<std::size_t, std::string_view> parts[] = {
       {program_bytes + archive_bytes, archive_bytes > 0
                                           ? "the program, and the objects of --archive (grows with --value-max)"

@@ -3,13 +3,13 @@
 
 #include <string>
 
+#include "admission/gate.h"
 #include "app/settings.h"
-#include "server/memory_budget.h"
 
 namespace armazem {
 
 // The connections of all clients.
-[[nodiscard]] ConnectionBudget connection_budget(const Settings& settings, Clients& clients, MemoryBudget& memory);
+[[nodiscard]] ConnectionBudget connection_budget(const Settings& settings, Clients& clients, admission::Gate& gate);
 
 // For `armazem settings --memory`: a line for each part of the memory that a server may use, in bytes, and the total.
 [[nodiscard]] std::string memory_as_text(const Settings& settings);

@@ -127,9 +127,8 @@ struct ServerNode {
 
   // Shared by all listeners for values, so that one client has one share of every limit.
   Clients clients{runtime.loops};
-  MemoryBudget memory{settings.memory, [this] { return tiers.store->backlog(); },
-                      [this] { return connections.places.used(); }};
-  ConnectionBudget connections = connection_budget(settings, clients, memory);
+  admission::Gate gate{memory_options()};
+  ConnectionBudget connections = connection_budget(settings, clients, gate);
   // Apart, so that an administrator is served when an address has used up its share.
   Clients admin_clients{runtime.loops};
   ConnectionBudget admin_connections{admin_clients, admin_connections_max, 0, settings.server.trusted_proxies};
@@ -258,9 +257,16 @@ struct ServerNode {
     return options;
   }
 
+  admission::MemoryOptions memory_options() {
+    admission::MemoryOptions options = settings.memory;
+    options.store_backlog = [this] { return tiers.store->backlog(); };
+    options.count_connections = [this] { return connections.places.used(); };
+    return options;
+  }
+
   resp::Services redis_services() {
     resp::Services services{
-        transactor, *tiers.feed, lister, scripts, access, clients, memory, runtime.time, settings.value_bytes_max};
+        transactor, *tiers.feed, lister, scripts, access, clients, gate, runtime.time, settings.value_bytes_max};
     services.is_alone = settings.store != StoreKind::sql;
     services.store_timeout = settings.redis_store_timeout;
     services.flush_relay = services.is_alone ? nullptr : &flush_relay;
@@ -332,17 +338,18 @@ struct ServerNode {
   // The other listeners first: when HTTP is served, their addresses are known to work.
   Result<void> listen() {
     runtime.replies.set_target(enqueuer.get());
-    if (settings.store != StoreKind::sql) clients.closed.turn_on([this] { return group_commit.paused_time(); });
+    if (settings.store != StoreKind::sql) gate.closed_clients.turn_on([this] { return group_commit.paused_time(); });
     http::ServerOptions options = settings.server;
     options.certificate = certificate;
     options.store_timeout = settings.store_timeout;
     if (separate_admin) {
       http::ServerOptions admin = options;
       admin.cors_origins.clear();
+      admin.orders_writes = false;
       admin.address = settings.admin_address;
       admin.port = settings.admin_port;
       admin.socket_path.clear();
-      auto started = http::Server::start(admin, runtime.loops, admin_api, admin_connections, memory, admin_metrics);
+      auto started = http::Server::start(admin, runtime.loops, admin_api, admin_connections, gate, admin_metrics);
       if (!started) return fail(std::move(started.error()).with_context("--admin-listen"));
       admin_server = std::move(*started);
       admin_port = admin_server->listener().port();
@@ -354,7 +361,7 @@ struct ServerNode {
     }
     if (settings.slow_log.count() > 0) options.slow_requests = &slow_requests;
     if (!settings.as_redis || settings.as_redis->serves_http) {
-      auto started = http::Server::start(options, runtime.loops, api, connections, memory, metrics);
+      auto started = http::Server::start(options, runtime.loops, api, connections, gate, metrics);
       if (!started) return fail(std::move(started.error()));
       server = std::move(*started);
       main_port = server->listener().port();

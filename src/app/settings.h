@@ -64,7 +64,7 @@ struct Settings {
   bool redis_allow_flush = false;
   bool redis_pop_at_most_once = false;
   resp::TimeLimits script_time;
-  MemoryOptions memory;
+  admission::MemoryOptions memory;
   bool is_reserve_given = false;
   std::vector<MeasuredKey> length_metrics;
   ExpirerOptions expirer;

@@ -31,7 +31,7 @@ void complete_sizes(Settings& settings) {
 }
 
 void complete_memory(Settings& settings) {
-  MemoryOptions& memory = settings.memory;
+  admission::MemoryOptions& memory = settings.memory;
   const std::size_t automatic_bytes = std::max(usable_memory() / 2, usual_budget_bytes_min);
   if (memory.bytes == 0) memory.bytes = automatic_bytes;
   if (automatic_memory_budget() < std::min(memory.bytes, automatic_bytes))

@@ -34,8 +34,8 @@ Result<void> work(const Settings& settings, const WaitForEnd& wait_for_end) {
 
   const HostNames hosts(settings.hosts);
   Clients clients(runtime.loops);
-  MemoryBudget memory{settings.memory};
-  ConnectionBudget connections = connection_budget(settings, clients, memory);
+  admission::Gate gate{settings.memory};
+  ConnectionBudget connections = connection_budget(settings, clients, gate);
   http::ServerMetrics metrics(settings.server.threads);
   const Exposition exposition({[&metrics](std::vector<LabelledMetric>& to) { http::report_requests(metrics, to); }});
   Health health(health_checks(*tiers, cache.generations()));
@@ -47,7 +47,7 @@ Result<void> work(const Settings& settings, const WaitForEnd& wait_for_end) {
       admin};
   http::ServerOptions options = settings.server;
   options.certificate = certificate->get();
-  const auto server = http::Server::start(std::move(options), runtime.loops, api, connections, memory, metrics);
+  const auto server = http::Server::start(std::move(options), runtime.loops, api, connections, gate, metrics);
   if (!server) return fail(server.error());
 
   const Ticker ticker(runtime.loops[0], runtime.time,

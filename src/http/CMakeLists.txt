@@ -41,7 +41,7 @@ armazem_layer(http
     server/refusals.cc
     server/routes.cc
     server/server.cc
-  USES armazem_http_protocol armazem_monitoring armazem_server armazem_service
+  USES armazem_admission armazem_http_protocol armazem_monitoring armazem_server armazem_service
   PRIVATE_USES Boost::headers armazem_algorithms armazem_assets ZLIB::ZLIB
 )
 

@@ -111,7 +111,7 @@ armazem_layer(resp
     tracking/tracker.cc
     tracking/tracking_hub.cc
     tracking/tracking_loop.cc
-  USES armazem_service armazem_server armazem_monitoring Boost::headers
+  USES armazem_admission armazem_service armazem_server armazem_monitoring Boost::headers
   PRIVATE_USES armazem_algorithms armazem_lua OpenSSL::Crypto)
 
 armazem_test(resp_test LABEL unit

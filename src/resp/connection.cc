@@ -17,7 +17,6 @@
 #include "resp/socket_ends.h"
 #include "resp/tracking/session_tracking.h"
 #include "server/handshake.h"
-#include "server/limit_refusals.h"
 
 namespace armazem::resp {
 namespace {
@@ -98,9 +97,9 @@ Task<void> Connection::run(std::optional<NoRoom> refusal) {
   session_.services.introspection->connections.add(session_);
   if (out_.buffer().empty() && !is_lost()) co_await serve();
   // Held runs have their place in the order of commits, and are not repeated after a close.
-  if (socket_.hung_up()) session_.place.leave();
+  if (socket_.hung_up()) session_.requester.place.leave();
   co_await held_.drain();
-  session_.place.leave();
+  session_.requester.place.leave();
   session_.services.introspection->connections.remove(session_);
   session_.subscriber.reset();
   session_.monitor.reset();
@@ -163,8 +162,9 @@ Task<void> Connection::serve() {
     }
     // The share now covers the copy of a large request.
     const bool has_parsed = gathered == Gathered::exclusive || !run_->steps.empty();
-    const bool spares_memory = in_.capacity() > 2 * bulk_bytes_min || session_.services.memory.has_many_connections();
-    if (has_parsed && (spares_memory || session_.shares.input.is_beyond_pool())) shrink_input();
+    const bool spares_memory =
+        in_.capacity() > 2 * bulk_bytes_min || session_.services.gate.container.has_many_connections();
+    if (has_parsed && (spares_memory || session_.shares.input.is_overdrawn())) shrink_input();
     if (!run_->steps.empty()) {
       co_await finish_run(begun);
       if (ahead_ == Ahead::nothing && socket_.has_new_input() && !socket_.hung_up()) ahead_ = Ahead::sent;
@@ -180,11 +180,18 @@ Task<void> Connection::serve() {
     }
     phase_ = Phase::running;
     if (has_uncharged_input_) session_.shares.input.shrink_to(memory_of_input(Input::pipeline_capacity));
+    if (has_parsed && !has_uncharged_input_ && session_.shares.input.held() > 0 &&
+        session_.services.gate.has_waiters()) {
+      co_await held_.drain();
+      shrink_input();
+      session_.shares.input.shrink_to(memory_of_input(in_.capacity()));
+    }
+    if (has_parsed && !session_.multi.is_open()) session_.requester.end_request();
     if (!session_.multi.settle_memory()) co_await wait_for_queue_memory();
     if (gathered == Gathered::all && out_.unsent() <= uncounted_bytes_max && on_.loop.has_more_events())
       co_await yield_now();
     if (gathered == Gathered::all || out_.unsent() > output_kept_bytes) send_answers();
-    if (session_.services.memory.has_many_connections()) {  // Otherwise their buffers serve the next commands.
+    if (session_.services.gate.container.has_many_connections()) {  // Otherwise their buffers serve the next commands.
       run_ = std::make_shared<Run>();
       out_.shrink();
     }
@@ -193,7 +200,7 @@ Task<void> Connection::serve() {
 }
 
 Task<void> Connection::wait_for_queue_memory() {
-  if (can_client_free_memory() && !session_.shares.queue.claim(session_.multi.queued_bytes()))
+  if (can_client_free_memory() && !session_.shares.queue.grow_to(session_.multi.queued_bytes()))
     co_await wait_for_client(true);
   co_await session_.multi.wait_for_memory();
   session_.activity.last_input = on_.coarse_now;
@@ -203,7 +210,7 @@ Task<void> Connection::wait_for_queue_memory() {
 
 RequestLimits Connection::request_limits() const noexcept {
   if (!session_.identity.is_authenticated()) return {unauthenticated_arguments_max, unauthenticated_bytes_max, true};
-  const MemoryShare& share = session_.shares.input;
+  const admission::Permit& share = session_.shares.input;
   const std::size_t bytes = std::max(share.max() / copies_of_request, session_.services.value_bytes_max / 2 * 3);
   return {std::max(uncounted_arguments_max, share.max() / share_bytes_per_argument),
           std::clamp(bytes, request_bytes_min, request_bytes_max), false, share.setting()};
@@ -267,8 +274,8 @@ void Connection::shrink_input() {
 }
 
 std::size_t Connection::memory_of_input(std::size_t capacity) const noexcept {
-  if (capacity <= session_.services.memory.allowance(uncounted_bytes_max)) return 0;
-  const MemoryShare& share = session_.shares.input;
+  if (capacity <= session_.services.gate.container.allowance(uncounted_bytes_max)) return 0;
+  const admission::Permit& share = session_.shares.input;
   std::size_t arguments = std::min(parser_.announced_arguments(), capacity / argument_bytes_min);
   const bool fits_anyway = arguments * argument_overhead_bytes <= share.max() / 32;
   if (arguments <= uncounted_arguments_max && fits_anyway) arguments = 0;
@@ -279,21 +286,20 @@ std::size_t Connection::memory_of_input(std::size_t capacity) const noexcept {
 std::span<char> Connection::space_to_read() {
   const bool continues = !in_.unread().empty() || parser_.is_dropping();
   if (continues && read_due_ == MonotonicTime::max()) read_due_ = on_.coarse_now + options_.request_timeout;
-  MemoryShare& share = session_.shares.input;
+  admission::Permit& share = session_.shares.input;
   if (has_uncharged_input_) shrink_input();
   std::size_t capacity = in_.wanted_capacity(request_limits().bytes_max);
-  share.use_room(in_.is_full() && parser_.expected_bytes(in_.unread()) < Input::pipeline_capacity);
-  if (!in_.is_full() && !share.grow_to(memory_of_input(capacity))) capacity = std::min(capacity, in_.capacity());
+  if (!in_.is_full() && !share.grow_in_pool(memory_of_input(capacity))) capacity = std::min(capacity, in_.capacity());
   const bool needs_more = in_.is_full() || has_uncharged_input_ || parser_.announced_arguments() > bulk_arguments_min;
-  if (needs_more && !share.claim(memory_of_input(capacity))) return {};
+  if (needs_more && !share.grow_to(memory_of_input(capacity))) return {};
   share.shrink_to(memory_of_input(capacity));
   has_uncharged_input_ = false;
-  settle_reserve_token();
+  settle_overdraft_token();
   return in_.prepare(capacity);
 }
 
 Task<std::span<char>> Connection::wait_for_space() {
-  MemoryShare& share = session_.shares.input;
+  admission::Permit& share = session_.shares.input;
   read_due_ = MonotonicTime::max();
   co_await held_.drain();
   const std::size_t bytes = memory_of_input(in_.wanted_capacity(request_limits().bytes_max));
@@ -329,7 +335,7 @@ bool Connection::goes_on_after(const io::IoResult& received) {
   if (received.bytes > 0 && !deliveries_.empty()) deliveries_.confirm(arrived_position());
   session_.activity.last_input = on_.coarse_now;
   out_.restart_timeout();
-  if (request_pace_.advances_by(received.bytes) && !session_.services.memory.is_short(on_.coarse_now)) {
+  if (request_pace_.advances_by(received.bytes) && !session_.services.gate.is_short(on_.coarse_now)) {
     read_due_ = MonotonicTime::max();
   }
   // A client that has only closed its sending side still gets its answers.
@@ -353,8 +359,8 @@ void Connection::note_answer_progress(MonotonicTime now) noexcept {
   if (!out_.is_waiting() && deliveries_.empty()) return;
   const std::uint64_t before = std::exchange(paced_position_, std::max(paced_position_, arrived_position()));
   if (!answer_pace_.advances_by(paced_position_ - before)) return;
-  // MemoryWait limits the time of the reserve's holder.
-  if (session_.services.memory.is_short(now) && !session_.shares.memory.has_reserve()) return;
+  // The gate limits the time of the overdraft's holder.
+  if (session_.services.gate.is_short(now) && !session_.requester.has_overdraft()) return;
   out_.restart_timeout();
   last_answer_step_ = now;
 }
@@ -371,7 +377,7 @@ void Connection::on_drained() {
   if (is_reading() || blocking_runner_.is_asleep()) session_.shares.hold_unsent(0);
   if ((is_reading() && ends()) || waits_for_client) socket_.cancel();
   if (!waits_for_client) return;
-  session_.shares.memory.cancel();
+  session_.requester.cancel();
   output_event_.signal();
 }
 
@@ -392,25 +398,25 @@ Task<void> Connection::linger() {
 // ---- from the listener
 
 void Connection::sweep_memory(MonotonicTime now) {
-  MemoryWait& memory = session_.shares.memory;
+  admission::Requester& memory = session_.requester;
   const bool waits_for_client = phase_ == Phase::waiting_for_client;
-  const bool is_awaited = is_reading() || waits_for_client || phase_ == Phase::draining || blocking_runner_.is_asleep();
+  const bool awaits_input = is_reading() && (held_.empty() || out_.is_waiting());
+  const bool is_awaited = awaits_input || waits_for_client || phase_ == Phase::draining || blocking_runner_.is_asleep();
   if (is_awaited && out_.is_waiting()) session_.shares.command_memory()->answers.shrink_to(out_.unsent());
-  settle_reserve_token();
+  settle_overdraft_token();
   // The rest of a request is not late while the connection does not ask for it.
   if (memory.is_waiting() || waits_for_client) read_due_ = MonotonicTime::max();
   if (memory.is_waiting()) out_.restart_timeout();  // The client may be unable to read before it has sent everything.
   if (waits_for_client && socket_.hung_up()) memory.cancel();
   if (waits_for_client) output_event_.signal();
   written_before_sweep_ = std::exchange(written_at_sweep_, out_.written());
-  const MemoryWait::Verdict verdict =
+  const admission::Requester::Verdict verdict =
       memory.sweep(now, {.has_closed = socket_.hung_up() && session_.replies != Replies::off,
                          .is_awaited = is_awaited,
-                         .moved_bytes = received_bytes_ + paced_position_,
-                         .silence_max = out_.is_waiting() ? options_.write_timeout : options_.request_timeout});
-  if (verdict == MemoryWait::Verdict::client_is_gone) give_up_place(true);
-  if (verdict != MemoryWait::Verdict::hoards || is_lost()) return;
-  note_refusal("a slow client was closed, because others waited for its part of --memory-budget");
+                         .leaves_answer_unread = out_.is_waiting() && sent_position() <= paced_position_,
+                         .moved_bytes = received_bytes_ + paced_position_});
+  if (verdict == admission::Requester::Verdict::client_is_gone) give_up_place(true);
+  if (verdict != admission::Requester::Verdict::stalls || is_lost()) return;
   abort();
 }
 
@@ -420,7 +426,6 @@ void Connection::sweep(MonotonicTime now) {
   note_answer_progress(now);
   sweep_memory(now);
   if (has_closed()) look_at_close(now);
-  session_.place.nudge();
   if (session_.subscriber) session_.subscriber->sweep();
   sweep_tracking(session_, now);
   blocking_runner_.nudge();
@@ -453,6 +458,7 @@ void Connection::begin_stop() {
 
 void Connection::abort() {
   session_.presence.lose();
+  session_.requester.cancel();
   blocking_runner_.nudge();
   runner_.interrupt();
   out_.abandon();

@@ -101,10 +101,10 @@ class Connection final : public ClientConnection,
   Task<void> wait_for_client(bool command_lacks_memory);
   // Receives requests without running them. Returns false if it has got none.
   Task<bool> read_ahead();
-  void settle_reserve_token() noexcept;
-  // The holder of the reserve cannot wait for others, but its own answers leave when its client reads.
+  void settle_overdraft_token() noexcept;
+  // The holder of the overdraft cannot wait for others, but its own answers leave when its client reads.
   [[nodiscard]] bool can_client_free_memory() const noexcept {
-    return out_.unsent() > 0 && session_.shares.memory.has_reserve();
+    return out_.unsent() > 0 && session_.requester.has_overdraft();
   }
   void free_buffers() noexcept;
   [[nodiscard]] bool goes_on_after(const io::IoResult& received);
@@ -174,8 +174,8 @@ class Connection final : public ClientConnection,
   Phase phase_ = Phase::running;
   Ahead ahead_ = Ahead::nothing;
   bool has_uncharged_input_ = false;
-  // Its one byte keeps the reserve for a pipeline whose client does not read yet.
-  MemoryShare reserve_token_{session_.services.memory, MemoryUse::commands, &session_.shares.memory};
+  // Its one byte keeps the overdraft for a pipeline whose client does not read yet.
+  admission::Permit overdraft_token_{session_.requester, admission::MemoryUse::commands};
   Event output_event_;  // It is signalled when the output has drained, and at each sweep.
   std::uint64_t written_at_sweep_ = 0;
   std::uint64_t written_before_sweep_ = 0;  // It is that of the sweep before the last one.

@@ -1,4 +1,4 @@
-// The part of a connection that acts when its client closes, even if only for sending. server/closed_clients.h has the
+// The part of a connection that acts when its client closes, even if only for sending. admission/closed_clients.h has the
 // order of writes, and session/presence.h says what no longer runs.
 #include <poll.h>
 
@@ -22,12 +22,12 @@ bool is_reset(int descriptor) noexcept {
 
 void Connection::note_arrival(Gathered gathered) {
   const Identity& identity = session_.identity;
-  if (identity.is_authenticated()) session_.place.join(socket_.descriptor(), identity.shared_api_key());
+  if (identity.is_authenticated()) session_.requester.place.join(socket_.descriptor(), identity.shared_api_key());
   const Command* const exclusive =
       gathered == Gathered::exclusive ? find_served_command(session_.services, request_.arguments().front()) : nullptr;
   if (!run_->writes() && (exclusive == nullptr || !(exclusive->writes() || exclusive->has(flags::runs_queue)))) return;
   phase_ = Phase::writing;
-  session_.place.note_arrival();
+  session_.requester.note_write();
 }
 
 std::size_t Connection::unrun_bytes() const noexcept { return in_.unread().size() + socket_.unreceived_bytes(); }
@@ -41,7 +41,7 @@ void Connection::on_hang_up() {
 // A close can wait in the client's system behind much input. Then newer writes may have run before it was seen.
 void Connection::on_write_error() {
   const bool is_close_timely = std::max(unrun_bytes_at_close_, unrun_bytes()) <= closed_input_bytes_max;
-  if (is_close_timely && session_.place.is_kept()) return session_.presence.note_gone(true);
+  if (is_close_timely && session_.requester.place.is_kept()) return session_.presence.note_gone(true);
   session_.presence.lose();
   give_up_place(true);
 }
@@ -61,7 +61,7 @@ std::optional<Presence::Wait> Connection::wait_for_server() const noexcept {
 
 // Newer writes do not wait for a client's rate, or until it reads its answers.
 void Connection::look_at_close(MonotonicTime now, bool has_just_read) {
-  ClosedClients::Place& place = session_.place;
+  ClosedClients::Place& place = session_.requester.place;
   const std::optional<Presence::Wait> wait = wait_for_server();
   if (wait && wait->shows_timeout(now)) session_.presence.note_gone(place.is_kept());
   if (wait && !session_.services.is_alone && now >= wait->since + Presence::half_closed_wait_max)
@@ -69,7 +69,7 @@ void Connection::look_at_close(MonotonicTime now, bool has_just_read) {
   if (!place.is_kept()) return;
   const bool reads = has_just_read || runner_.is_reading();
   const bool waits_for_write =
-      (phase_ == Phase::writing && !reads && !session_.shares.memory.is_waiting()) || !held_.empty();
+      (phase_ == Phase::writing && !reads && !session_.requester.is_waiting()) || !held_.empty();
   const bool waits_for_itself = phase_ == Phase::paying || phase_ == Phase::waiting_for_client;
   if (waits_for_itself || place.has_used_its_time(now, waits_for_write)) {
     // Only an answer shows whether the client has closed in both directions. Its reset gets the time until the next look.
@@ -91,12 +91,12 @@ Task<void> Connection::check_client_past_bound() {
 // The writes must be dropped before a newer one can pass them.
 void Connection::give_up_place(bool drops_writes) noexcept {
   if (drops_writes) session_.presence.note_gone(false);
-  session_.place.leave();
+  session_.requester.place.leave();
 }
 
 void Connection::note_progress(const Run& done, MonotonicTime now) {
   if (socket_.hung_up()) {
-    if (done.writes()) session_.place.note_write(now);
+    if (done.writes()) session_.requester.place.note_write(now);
     look_at_close(now, !done.writes());
     session_.presence.note_answer();
   }

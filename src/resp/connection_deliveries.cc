@@ -1,16 +1,14 @@
 // The part of a connection that learns from its socket whether the answers of blocking pops have arrived. deliveries.h
 // has the rules.
-#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <sys/ioctl.h>
 #include <sys/socket.h>
 
-#include <algorithm>
 #include <cerrno>
 
 #include "resp/connection.h"
 #include "resp/limits.h"
+#include "server/socket_queues.h"
 
 namespace armazem::resp {
 namespace {
@@ -29,19 +27,6 @@ bool is_retransmitting(int descriptor) noexcept {
   return ::getsockopt(descriptor, IPPROTO_TCP, TCP_INFO, &info, &size) != 0 || info.tcpi_retransmits > 0;
 }
 
-bool is_unix_socket(int descriptor) noexcept {
-  int domain = 0;
-  socklen_t size = sizeof domain;
-  return ::getsockopt(descriptor, SOL_SOCKET, SO_DOMAIN, &domain, &size) == 0 && domain == AF_UNIX;
-}
-
-// `queue` is the ioctl that counts the bytes to leave out. With TLS it counts more than they were before encryption.
-std::uint64_t position_before_queue(int descriptor, unsigned long queue, std::uint64_t written) noexcept {
-  int queued = 0;
-  if (::ioctl(descriptor, queue, &queued) != 0) return 0;  // NOLINT(cppcoreguidelines-pro-type-vararg)
-  return written - std::min(written, static_cast<std::uint64_t>(queued));
-}
-
 // The system then drops what it has not delivered yet.
 void reset_at_close(int descriptor) noexcept {
   const ::linger none{.l_onoff = 1, .l_linger = 0};
@@ -50,14 +35,12 @@ void reset_at_close(int descriptor) noexcept {
 
 }  // namespace
 
-// On a Unix socket, the queue is what the client has not read. It can still read that after we have closed.
 std::uint64_t Connection::arrived_position() const noexcept {
-  const std::uint64_t position = position_before_queue(socket_.descriptor(), SIOCOUTQ, out_.written());
-  return position < out_.written() && is_unix_socket(socket_.descriptor()) ? out_.written() : position;
+  return armazem::arrived_position(socket_.descriptor(), out_.written());
 }
 
 std::uint64_t Connection::sent_position() const noexcept {
-  return position_before_queue(socket_.descriptor(), SIOCOUTQNSD, out_.written());
+  return armazem::sent_position(socket_.descriptor(), out_.written());
 }
 
 // A proxy resets a connection whose answer it cannot pass on.

@@ -78,7 +78,7 @@ inline constexpr std::size_t linger_bytes_max = std::size_t{1} << 20;
 
 // ---- blocking commands
 
-// A waiting command counts this much against the memory budget, and twice its own size.
+// A waiting command counts this much and twice its own size, if that exceeds its connection's allowance.
 inline constexpr std::size_t waiter_bytes = 2'048;
 inline constexpr std::size_t waited_key_bytes = 192;
 // While the store fails, a waiting command tries again after this time.

@@ -99,24 +99,23 @@ class TestClient final : private Outlet {
   std::string pushed_;
 };
 
-// Takes the whole pool, the reserve, and the room for answers.
+// Takes all that requests can have of the pool, and the overdraft.
 class AllMemory {
  public:
-  explicit AllMemory(MemoryBudget& budget)
-      : wait_(budget, stops_), share_(budget, MemoryUse::commands, &wait_), answers_(budget, MemoryUse::answers) {
-    EXPECT_TRUE(share_.claim(budget.max() / 8 * 7 - budget.used(MemoryUse::requests)));
-    EXPECT_TRUE(answers_.grow_to(budget.max() / 64));
+  explicit AllMemory(admission::Gate& gate) : requester_(gate, stops_), rest_(gate, admission::MemoryUse::commands) {
+    EXPECT_TRUE(most_.grow_to(most_.max()));
+    EXPECT_TRUE(rest_.grow_to(gate.budget_bytes() / 8 - gate.used(admission::MemoryUse::requests)));
   }
   void release() {
-    share_.release();
-    answers_.release();
+    most_.release();
+    rest_.release();
   }
 
  private:
   const bool stops_ = false;
-  MemoryWait wait_;
-  MemoryShare share_;
-  MemoryShare answers_;
+  admission::Requester requester_;
+  admission::Permit most_{requester_, admission::MemoryUse::commands};
+  admission::Permit rest_;
 };
 
 class RespTest : public testing::Test {
@@ -154,8 +153,8 @@ class RespTest : public testing::Test {
   Access access_{nullptr, {}, time_};
   Turns own_turns_;  // These are for the test's thread. Nothing runs their lines.
   Clients clients_{loops_};
-  MemoryBudget budget_{{.bytes = budget_bytes}};  // Nothing waits for it.
-  Services services_{transactor_, memory_.feed(),        lister_,      scripts_, access_, clients_, budget_,
+  admission::Gate gate_{{.bytes = budget_bytes}};  // Nothing waits for it.
+  Services services_{transactor_, memory_.feed(),        lister_,      scripts_, access_, clients_, gate_,
                      time_,       transaction_bytes_max, store_timeout};
   test::TestExecutor executor_;
   TestClient client_{services_, executor_};

@@ -39,6 +39,7 @@ class Server final : public Protocol {
   [[nodiscard]] std::unique_ptr<ClientConnection> connect(io::FileDescriptor socket, const PeerAddress& peer,
                                                           const ListenerLoop& on) override;
   void count_refusal(const ListenerLoop& on) override { metrics_[on.index].refused.add(); }
+  [[nodiscard]] bool begin_sweep(const ListenerLoop& on) override { return services_.gate.sweep(on.coarse_now); }
 
  private:
   const Services services_;

@@ -77,28 +77,6 @@ TEST(Budget, AClientHasAPartAndLeavesTheRest) {
   EXPECT_TRUE(second.grow_to(40));
 }
 
-TEST(Budget, AClientMayHaveMoreWhileHalfIsFree) {
-  Budget budget(100, 25, 50);
-  Budget::Account greedy{0};
-  Budget::Account modest{0};
-  BudgetShare first(budget);
-  BudgetShare second(budget);
-  BudgetShare other(budget);
-  first.belong_to(&greedy);
-  second.belong_to(&greedy);
-  other.belong_to(&modest);
-  EXPECT_TRUE(first.grow_to(50)) << "no one else needs it";
-  EXPECT_FALSE(second.grow_to(1));
-  EXPECT_TRUE(second.client_is_full());
-  EXPECT_TRUE(other.grow_to(25)) << "the part of another is still there";
-  EXPECT_FALSE(other.grow_to(26));
-  first.release();
-  other.release();
-  EXPECT_EQ(greedy.load(), 0U);
-  EXPECT_EQ(modest.load(), 0U);
-  EXPECT_EQ(budget.used(), 0U);
-}
-
 TEST(Budget, WhatTheWholeRefusesIsNotCountedForTheClient) {
   Budget budget(100, 60);
   Budget::Account client{0};

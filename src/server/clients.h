@@ -1,11 +1,10 @@
-// What the server's clients share: memory, connections and the time of the loops. A client is an API key or, without
-// one, an address. One client may have a part of each, so that the rest is there for the others.
+// What the server's clients share: connections and the time of the loops. A client is an API key or, without one, an
+// address. One client may have a part of each, so that the rest is there for the others. admission/ shares out the memory.
 //
 // Thread rule: any thread; a turn belongs to its loop.
 #pragma once
 
 #include <algorithm>
-#include <array>
 #include <atomic>
 #include <cstddef>
 #include <deque>
@@ -23,19 +22,16 @@
 #include "core/metrics.h"
 #include "core/mutex.h"
 #include "io/io_loop.h"
-#include "server/closed_clients.h"
 
 namespace armazem {
 
-// An amount that is shared: bytes in memory, open connections.
+// An amount that is shared, such as the open connections.
 class Budget {
  public:
   // What one client has of a budget now; several budgets need several accounts.
   using Account = std::atomic<std::size_t>;
 
-  // `shared_max`: a client may exceed its part while all clients together have no more than this.
-  Budget(std::size_t max, std::size_t client_max, std::size_t shared_max = 0) noexcept
-      : max_(max), client_max_(std::min(client_max, max)), shared_max_(shared_max) {}
+  Budget(std::size_t max, std::size_t client_max) noexcept : max_(max), client_max_(std::min(client_max, max)) {}
 
   [[nodiscard]] std::size_t max() const noexcept { return max_; }
   [[nodiscard]] std::size_t client_max() const noexcept { return client_max_; }
@@ -45,7 +41,6 @@ class Budget {
   friend class BudgetShare;
   const std::size_t max_;
   const std::size_t client_max_;
-  const std::size_t shared_max_;
   std::atomic<std::size_t> used_{0};
 };
 
@@ -75,11 +70,11 @@ class [[nodiscard]] BudgetShare {
     if (amount <= held_) return true;
     const std::size_t more = amount - held_;
     client_is_full_ = account_ != nullptr && !take(*account_, more, budget_.client_max_);
-    if (!take(budget_.used_, more, client_is_full_ ? budget_.shared_max_ : budget_.max_)) {
-      if (account_ != nullptr && !client_is_full_) account_->fetch_sub(more, std::memory_order_relaxed);
+    if (client_is_full_) return false;
+    if (!take(budget_.used_, more, budget_.max_)) {
+      if (account_ != nullptr) account_->fetch_sub(more, std::memory_order_relaxed);
       return false;
     }
-    if (client_is_full_) account_->fetch_add(more, std::memory_order_relaxed);
     held_ = amount;
     return true;
   }
@@ -129,7 +124,6 @@ struct Client {
   std::deque<Turn> turns;  // one on each loop
   Budget::Account connections{0};
   Budget::Account refusals{0};
-  std::array<Budget::Account, 3> memory{};  // MemoryShare::belong_to chooses one by the use.
   Line batch_writes{batch_writes_max};
   Line reading_scripts{1};  // Long ones run on two threads, which other clients need, too.
   Line list_pages{2};  // that the store makes at a time; it makes few, and others want theirs
@@ -142,8 +136,6 @@ class Clients {
 
   // The same client for the same id, as long as it is in use.
   [[nodiscard]] std::shared_ptr<Client> find(const ClientId& id);
-
-  ClosedClients closed;
 
  private:
   io::LoopGroup& loops_;

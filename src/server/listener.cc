@@ -140,7 +140,7 @@ class Listener::OnLoop {
     while (!context_.stopping || !connections_.empty()) {
       const MonotonicTime now = MonotonicClock::now();
       context_.coarse_now = now;
-      owner_.protocol_.begin_sweep(context_);
+      const bool hurries = owner_.protocol_.begin_sweep(context_);
       const bool over = now >= grace_end_;
       for (auto next = connections_.begin(); next != connections_.end();) {
         ClientConnection& connection = *next++;
@@ -152,7 +152,7 @@ class Listener::OnLoop {
         }
       }
       if (over) grace_end_ = MonotonicTime::max();
-      co_await sleep_until(now + (context_.stopping ? sweep_interval / 10 : sweep_interval));
+      co_await sleep_until(now + (context_.stopping || hurries ? sweep_interval / 10 : sweep_interval));
     }
     co_await scope_.join();
   }

@@ -74,8 +74,9 @@ class Protocol {
                                                                   const ListenerLoop& on) = 0;
   // A connection got no place. It may be closed without `connect`.
   virtual void count_refusal(const ListenerLoop& on) = 0;
-  // Before the connections of that loop are swept, and before its first is accepted.
-  virtual void begin_sweep(const ListenerLoop& /*on*/) {}
+  // Before the connections of that loop are swept, and before its first is accepted. Returns true if the next sweep
+  // should come soon.
+  [[nodiscard]] virtual bool begin_sweep(const ListenerLoop& on) = 0;
 };
 
 class Listener {

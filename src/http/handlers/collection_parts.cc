@@ -24,7 +24,7 @@ std::size_t CollectionParts::reserve_room() {
     const std::size_t held = held_per_snapshot_byte * bytes;
     std::optional<Problem> refusal = count_answer(request_, held);
     if (!refusal) break;
-    if (held <= request_.answer_share->limit()) no_room_ = std::move(refusal);
+    if (held <= request_.answer_permit->limit()) no_room_ = std::move(refusal);
   }
   return bytes;
 }
@@ -57,7 +57,7 @@ Task<std::optional<Problem>> CollectionParts::append_next(std::string& out) {
     append_entry_members(out, key_.text(), *read.record, read.record->value.bytes.size(), EntryValue::base64);
     out.append("}\n");
   }
-  if (request_.answer_share != nullptr) request_.answer_share->release();  // Usually far less was needed.
+  if (request_.answer_permit != nullptr) request_.answer_permit->release();  // Usually far less was needed.
   co_return count_answer(request_, out.size());
 }
 

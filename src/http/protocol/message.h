@@ -20,10 +20,13 @@
 namespace armazem {
 class Access;
 struct ApiKey;
-class MemoryShare;
 class Line;
 class Turn;
 }  // namespace armazem
+
+namespace armazem::admission {
+class Permit;
+}
 
 namespace armazem::http {
 
@@ -165,7 +168,7 @@ struct Request {
   PeerAddress peer{};   // the client, or a proxy that is not trusted
   Identity identity;
   Turn* turn = nullptr;  // of the client on this loop: long work calls `others_first` between its pieces
-  MemoryShare* answer_share = nullptr;  // counts what a handler gathers for its answer (http/server/no_room.h)
+  admission::Permit* answer_permit = nullptr;  // counts what a handler gathers (http/server/no_room.h)
   ClientTag client = ClientTag::none;
   Line* batch_writes = nullptr;  // of the client: a batch that writes waits there for its place
   Line* list_pages = nullptr;  // and each page of a list

@@ -14,6 +14,7 @@
 #include "io/log.h"
 #include "server/handshake.h"
 #include "server/limit_refusals.h"
+#include "server/socket_queues.h"
 
 namespace armazem::http {
 namespace {
@@ -75,13 +76,7 @@ bool is_redis_request(std::string_view bytes) noexcept {
 }  // namespace
 
 Connection::Connection(io::FileDescriptor socket, const PeerAddress& peer, const ListenerLoop& on, LoopContext& context)
-    : socket_(std::move(socket), on.loop),
-      on_(on),
-      context_(context),
-      peer_(peer),
-      memory_(context.memory, on.stopping),
-      body_share_(context.memory, MemoryUse::requests, &memory_),
-      answer_share_(context.memory, MemoryUse::answers, &memory_) {
+    : socket_(std::move(socket), on.loop), on_(on), context_(context), peer_(peer) {
   socket_.on_hang_up([this] { look_at_close(MonotonicClock::now()); });
   belong_to(network_of(peer_));
   context_.metrics.connections.add();
@@ -141,8 +136,8 @@ Task<void> Connection::run(std::optional<NoRoom> no_place) {
     is_write_ = !problem && begin_write();
     if (!problem && request_.head.has_body()) problem = co_await read_body();
     if (lost_) break;
-    if (is_write_ && !problem) place_.note_arrival();
-    if (is_write_ && !problem && place_.must_wait()) problem = co_await await_closed_clients();
+    if (is_write_ && !problem) requester_.note_write();
+    if (is_write_ && !problem && requester_.place.must_wait()) problem = co_await await_closed_clients();
     const bool skips_body = problem && !body_read_ && request_.head.has_body();
     // A client that waits for a 100 may never send the body.
     const bool comes_late = request_.head.header(Header::expect).has_value();
@@ -159,7 +154,7 @@ Task<void> Connection::run(std::optional<NoRoom> no_place) {
         times_.handled = MonotonicClock::now();
       }
     }
-    if (std::exchange(is_write_, false) && socket_.hung_up()) place_.note_write(MonotonicClock::now());
+    if (std::exchange(is_write_, false) && socket_.hung_up()) requester_.place.note_write(MonotonicClock::now());
     if (problem) {
       answer_problem(*problem);
     } else {
@@ -184,7 +179,7 @@ Task<void> Connection::run(std::optional<NoRoom> no_place) {
     }
     finish_request();
   }
-  place_.leave();
+  requester_.place.leave();
   if (!lost_ && !out_.empty()) co_await send();
   if (!lost_ && !keep_alive_) co_await linger();
   socket_.close();
@@ -224,20 +219,15 @@ std::optional<Problem> Connection::begin_request(std::optional<Problem> problem)
   if (exemptible_place != nullptr && request_.identity.key) exemptible_place->leave_account();
   belong_to(client_of(request_));
   request_.turn = turn_;
-  request_.answer_share = &answer_share_;
+  request_.answer_permit = &answer_permit_;
   request_.client = tag_of(client_.get());
   request_.batch_writes = &client_->batch_writes;
   request_.list_pages = &client_->list_pages;
   // What does not fit when the client has nothing else will never fit.
-  request_.body_bytes_max = std::min(request_.body_bytes_max, body_share_.guaranteed());
+  request_.body_bytes_max = std::min(request_.body_bytes_max, body_permit_.guaranteed());
   const std::uint64_t length = request_.head.content_length.value_or(0);
   if (length > request_.body_bytes_max) return body_too_large(request_.body_bytes_max, length);
-  body_share_.use_room(!request_.head.chunked && length <= small_share_bytes_max / 4);
   if (expect && request_.head.has_body() && in_.unread().size() == used_) {
-    // The client asks before it sends a body for which there may be no room. None is held for it: it may never come.
-    const bool may_fit = request_.drop_body || body_share_.grow_to(length) || body_share_.may_wait_for(length);
-    if (!may_fit) return refuse(Rejection::body_bytes);
-    body_share_.release();
     out_.append("HTTP/1.1 100 Continue\r\n\r\n");
   }
   return std::nullopt;
@@ -248,15 +238,15 @@ void Connection::belong_to(const ClientId& id) {
   client_id_ = id;
   client_ = context_.clients.find(id);
   turn_ = &client_->turns[on_.index];
-  body_share_.belong_to(client_);
-  answer_share_.belong_to(client_);
+  body_permit_.belong_to(client_);
+  answer_permit_.belong_to(client_);
 }
 
 // There is no room for the body of the request, or for its answer.
 Problem Connection::refuse(Rejection reason) {
   context_.metrics.reject(reason);
-  if (reason == Rejection::answer_bytes) return no_room_for_answer(answer_share_);
-  return no_room_problem("overloaded", body_share_.refusal());
+  if (reason == Rejection::answer_bytes) return no_room_for_answer(answer_permit_);
+  return no_room_problem("overloaded", body_permit_.refusal());
 }
 
 Task<std::optional<Problem>> Connection::read_body() {
@@ -270,7 +260,7 @@ Task<std::optional<Problem>> Connection::read_body() {
 // The wait is not the client's delay, so the body's time begins anew.
 Task<bool> Connection::wait_for_body_memory(std::size_t size) {
   enter(Phase::handling);
-  const bool has_memory = co_await memory_.claim(body_share_, size);
+  const bool has_memory = co_await requester_.admit(body_permit_, {.bytes = size});
   enter(Phase::body, context_.options.body_timeout);
   co_return has_memory;
 }
@@ -287,14 +277,14 @@ Task<std::optional<Problem>> Connection::read_sized_body() {
     bool has_memory = true;
     if (dropped.empty() && got == request_.body.size()) {
       const std::size_t room = std::min(size, std::max(2 * got, body_first_bytes));
-      const bool is_counted = room > body_share_.budget().allowance(uncounted_bytes_max);
-      if (is_counted && !body_share_.claim(room)) has_memory = co_await wait_for_body_memory(room);
+      const bool is_counted = room > body_permit_.allowance(uncounted_bytes_max);
+      if (is_counted && !body_permit_.grow_to(room)) has_memory = co_await wait_for_body_memory(room);
       if (has_memory) request_.body.resize(room);
     }
     if (!has_memory) {
       problem = refuse(Rejection::body_bytes);
       free_buffer(request_.body);
-      body_share_.release();
+      body_permit_.release();
       keep_alive_ = keep_alive_ && size - got <= skip_bytes_max;
       if (!keep_alive_) co_return problem;
       dropped.resize(body_read_bytes);
@@ -333,8 +323,8 @@ Task<std::optional<Problem>> Connection::read_chunked_body() {
     }
     if (progress.done) break;
     // What is read next may be the end of the largest body that is allowed.
-    const std::size_t held = std::min(request_.body.size() + raw.size() + body_read_bytes, body_share_.guaranteed());
-    bool has_memory = body_share_.claim(held);
+    const std::size_t held = std::min(request_.body.size() + raw.size() + body_read_bytes, body_permit_.guaranteed());
+    bool has_memory = body_permit_.grow_to(held);
     if (!has_memory) has_memory = co_await wait_for_body_memory(held);
     if (!has_memory) {
       keep_alive_ = false;
@@ -354,7 +344,7 @@ Task<std::optional<Problem>> Connection::read_chunked_body() {
 }
 
 void Connection::note_body_progress(std::size_t bytes) {
-  if (body_pace_.advances_by(bytes) && !context_.memory.is_short(on_.coarse_now)) {
+  if (body_pace_.advances_by(bytes) && !context_.gate.is_short(on_.coarse_now)) {
     enter(Phase::body, context_.options.body_timeout);
   }
 }
@@ -385,6 +375,8 @@ void Connection::answer_problem(const Problem& problem) {
   }
   if (malformed_ || timed_out_) keep_alive_ = false;
   if (problem.limit && !malformed_) note_limit(problem);
+  if (problem.limit && answer_permit_.may_wait() && info(problem.type).slug == "overloaded")
+    context_.gate.note_retry(MonotonicClock::now());
   render(problem, malformed_ ? new_request_id() : request_id_or_new(request_.head), response_);
 }
 
@@ -395,7 +387,8 @@ bool Connection::sends_content() const noexcept {
 
 void Connection::bound_answer() {
   const std::size_t size = response_.body.size();
-  if (size <= uncounted_bytes_max || !sends_content() || malformed_ || answer_share_.claim(size)) return;
+  if (size <= uncounted_bytes_max || !sends_content() || malformed_) return;
+  if (answer_permit_.grow({.bytes = size, .can_wait = false})) return;
   // The outcome of a write must be answered, and metrics are needed most when there is no room.
   if (request_.head.method != Method::get || request_.route == Route::metrics) return;
   free_buffer(response_.body);
@@ -437,9 +430,9 @@ Task<void> Connection::send_stream() {
     if (lost_) break;
     enter(Phase::handling);
     free_buffer(piece);
-    answer_share_.release();
+    answer_permit_.release();
     Result<std::string> next = co_await response_.stream->next();
-    if (next && next->size() > uncounted_bytes_max && !answer_share_.grow_to(next->size())) {
+    if (next && count_answer(request_, next->size())) {
       next = response_.stream->cut_short(refuse(Rejection::answer_bytes));
     }
     if (!next) {
@@ -486,8 +479,9 @@ void Connection::finish_request() {
     in_.consume(used_);
   }
   used_ = 0;
-  body_share_.release();
-  answer_share_.release();
+  body_permit_.release();
+  answer_permit_.release();
+  requester_.end_request();
   if (request_.body.capacity() > idle_buffer_bytes_max) free_buffer(request_.body);
   request_.clear();
   body_read_ = false;
@@ -554,14 +548,17 @@ Task<void> Connection::write_in_steps(std::string_view content) {
     const std::string_view step = content.substr(0, Pace::step_bytes);
     content.remove_prefix(step.size());
     io::WriteAll write(socket_, out_, step);
+    write_ = &write;
     end_write(co_await write);
     if (content.empty()) break;
     lost_ = lost_ || timed_out_;  // The sweep may have found no write to cancel.
-    if (!context_.memory.is_short(on_.coarse_now)) enter(Phase::writing, context_.options.write_timeout);
+    if (!context_.gate.is_short(on_.coarse_now)) enter(Phase::writing, context_.options.write_timeout);
   } while (!lost_);
 }
 
 void Connection::end_write(const io::IoResult& result) {
+  write_ = nullptr;
+  written_bytes_ += result.bytes;
   if (result.error) lost_ = true;
   out_.clear();
   if (out_.capacity() > idle_buffer_bytes_max) free_buffer(out_);
@@ -590,18 +587,21 @@ void Connection::enter(Phase phase, std::chrono::milliseconds limit) {
   phase_end_ = on_.coarse_now + limit;
 }
 
+std::uint64_t Connection::moved_bytes() const noexcept {
+  if (write_ == nullptr) return received_body_bytes_;
+  return received_body_bytes_ + arrived_position(socket_.descriptor(), written_bytes_ + write_->await_resume().bytes);
+}
+
 void Connection::sweep(MonotonicTime now) {
-  place_.nudge();
   if (socket_.hung_up()) look_at_close(now);
   if (response_.stream && phase_ == Phase::handling && socket_.hung_up()) {
     lost_ = true;
     stop_stream();
   }
-  const MemoryWait::Peer peer{.has_closed = socket_.hung_up(),
-                              .is_awaited = phase_ == Phase::body,
-                              .moved_bytes = received_body_bytes_,
-                              .silence_max = context_.options.body_timeout};
-  if (memory_.sweep(now, peer) != MemoryWait::Verdict::hoards && now < phase_end_) return;
+  const admission::Requester::Peer peer{.has_closed = socket_.hung_up(),
+                                        .is_awaited = phase_ == Phase::body || write_ != nullptr,
+                                        .moved_bytes = moved_bytes()};
+  if (requester_.sweep(now, peer) != admission::Requester::Verdict::stalls && now < phase_end_) return;
   phase_end_ = MonotonicTime::max();
   timed_out_ = true;
   if (phase_ == Phase::idle) context_.metrics.reject(Rejection::idle_timeout);
@@ -616,7 +616,7 @@ void Connection::begin_stop() {
 
 void Connection::abort() {
   lost_ = true;
-  memory_.cancel();
+  requester_.cancel();
   stop_stream();
   socket_.cancel();
 }

@@ -10,12 +10,12 @@
 #include <span>
 #include <string>
 
+#include "admission/requester.h"
 #include "async/task.h"
 #include "http/protocol/request_parser.h"
 #include "http/server/server.h"
 #include "io/io_handle.h"
 #include "server/listener.h"
-#include "server/memory_wait.h"
 #include "server/pace.h"
 #include "server/read_buffer.h"
 
@@ -25,7 +25,7 @@ namespace armazem::http {
 struct LoopContext {
   Api& api;
   Clients& clients;
-  MemoryBudget& memory;
+  admission::Gate& gate;
   LoopMetrics& metrics;
   const ServerOptions& options;
   std::string common_headers{};  // of every answer, with the date: renewed by the sweep
@@ -68,7 +68,7 @@ class Connection final : public ClientConnection {
   // Reads a part of a body, then lets other clients go first when much was read in a row. 0: too late, or `lost_`.
   Task<std::size_t> receive(std::span<char> to);
 
-  // These three keep the order of server/closed_clients.h.
+  // These three keep the order of admission/closed_clients.h.
   [[nodiscard]] bool begin_write();
   Task<std::optional<Problem>> await_closed_clients();
   void look_at_close(MonotonicTime now);
@@ -95,6 +95,7 @@ class Connection final : public ClientConnection {
   }
   Task<void> linger();
 
+  [[nodiscard]] std::uint64_t moved_bytes() const noexcept;
   void enter(Phase phase, std::chrono::milliseconds limit = std::chrono::years(100));
 
   io::IoHandle socket_;
@@ -104,18 +105,19 @@ class Connection final : public ClientConnection {
   ClientId client_id_{};
   std::shared_ptr<Client> client_;
   Turn* turn_ = nullptr;  // of `client_` on this loop
-  ClosedClients::Place place_{context_.clients.closed};
+  admission::Requester requester_{context_.gate, on_.stopping};
   ReadBuffer in_;
   std::string out_;
   Request request_;
   Response response_;
-  MemoryWait memory_;
-  MemoryShare body_share_;
-  MemoryShare answer_share_;
+  admission::Permit body_permit_{requester_, admission::MemoryUse::requests};
+  admission::Permit answer_permit_{requester_, admission::MemoryUse::answers};
   HeadScan scan_;
   Pace body_pace_;
   std::size_t read_in_a_row_bytes_ = 0;  // of bodies
   std::uint64_t received_body_bytes_ = 0;
+  std::uint64_t written_bytes_ = 0;  // It counts the writes that have ended.
+  const io::WriteAll* write_ = nullptr;  // It is set while a large answer is being written.
   std::size_t unread_body_bytes_ = 0;  // The client of the last request may still send this much.
   std::size_t used_ = 0;  // bytes at the front of `in_` that belong to this request
   std::optional<std::string> after_chunks_;  // what was read after a chunked body: the next requests

@@ -19,12 +19,15 @@ Problem no_room_problem(ProblemType type, NoRoom no_room) {
   return Problem{type, std::move(no_room.detail)}.with_limit(no_room.limit);
 }
 
-Problem no_room_for_answer(const MemoryShare& refused) { return no_room_problem("overloaded", refused.refusal()); }
+Problem no_room_for_answer(const admission::Permit& refused) {
+  return no_room_problem("overloaded", refused.refusal());
+}
 
 std::optional<Problem> count_answer(const Request& request, std::size_t bytes) {
-  MemoryShare* const share = request.answer_share;
-  if (bytes <= uncounted_bytes_max || share == nullptr || share->grow_to(bytes)) return std::nullopt;
-  return no_room_for_answer(*share);
+  admission::Permit* const permit = request.answer_permit;
+  if (bytes <= uncounted_bytes_max || permit == nullptr) return std::nullopt;
+  if (permit->grow({.bytes = bytes, .source = admission::Source::pool, .can_wait = false})) return std::nullopt;
+  return no_room_for_answer(*permit);
 }
 
 Task<std::optional<Problem>> prepare_answer(const Request& request, std::size_t bytes) {

@@ -1,13 +1,13 @@
-// The budgets of server/clients.h for HTTP: what an answer holds of them, and the problem when one is used up.
+// The memory that an answer over HTTP holds, and the problem when a limit is used up. Such an answer does not wait for memory.
 #pragma once
 
 #include <cstddef>
 #include <optional>
 
+#include "admission/permit.h"
 #include "async/task.h"
 #include "http/protocol/message.h"
 #include "http/protocol/problem.h"
-#include "server/memory_budget.h"
 
 namespace armazem::http {
 
@@ -17,6 +17,6 @@ namespace armazem::http {
 [[nodiscard]] std::optional<Problem> count_answer(const Request& request, std::size_t bytes);
 // The same before such an answer is made into JSON, which takes up to 10 ms per MiB: other clients go first.
 [[nodiscard]] Task<std::optional<Problem>> prepare_answer(const Request& request, std::size_t bytes);
-[[nodiscard]] Problem no_room_for_answer(const MemoryShare& refused);
+[[nodiscard]] Problem no_room_for_answer(const admission::Permit& refused);
 
 }  // namespace armazem::http

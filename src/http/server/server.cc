@@ -28,13 +28,13 @@ Server::Server(ServerOptions options) : options_(std::move(options)) {}
 Server::~Server() = default;
 
 Result<std::unique_ptr<Server>> Server::start(ServerOptions options, io::LoopGroup& loops, Api& api,
-                                              ConnectionBudget& connections, MemoryBudget& memory,
+                                              ConnectionBudget& connections, admission::Gate& gate,
                                               ServerMetrics& metrics) {
   ARMAZEM_ASSERT(metrics.size() == loops.size());
   std::unique_ptr<Server> server(new Server(std::move(options)));
   for (LoopMetrics& of_loop : metrics) {
     server->contexts_.push_back(
-        std::make_unique<LoopContext>(LoopContext{api, connections.clients, memory, of_loop, server->options_}));
+        std::make_unique<LoopContext>(LoopContext{api, connections.clients, gate, of_loop, server->options_}));
   }
   Result<std::unique_ptr<Listener>> listener = Listener::start(server->options_, loops, connections, *server);
   if (!listener) return fail(std::move(listener.error()));
@@ -49,11 +49,12 @@ std::unique_ptr<ClientConnection> Server::connect(io::FileDescriptor socket, con
 
 void Server::count_refusal(const ListenerLoop& on) { contexts_[on.index]->metrics.reject(Rejection::connections); }
 
-void Server::begin_sweep(const ListenerLoop& on) {
+bool Server::begin_sweep(const ListenerLoop& on) {
   LoopContext& context = *contexts_[on.index];
   context.common_headers = common_headers(options_);
   context.failure_logged = false;
   context.slow_logged = false;
+  return context.gate.sweep(on.coarse_now);
 }
 
 }  // namespace armazem::http

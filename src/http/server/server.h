@@ -9,12 +9,12 @@
 #include <vector>
 
 #include "access/addresses.h"
+#include "admission/gate.h"
 #include "core/result.h"
 #include "http/server/metrics.h"
 #include "io/io_loop.h"
 #include "monitoring/slow_requests.h"
 #include "server/listener.h"
-#include "server/memory_budget.h"
 
 namespace armazem::io {
 class ServerCertificate;
@@ -39,6 +39,7 @@ struct ServerOptions : ListenerOptions {
   std::chrono::milliseconds idle_timeout{75'000};  // between requests
   std::chrono::milliseconds write_timeout{30'000};  // for a client that does not read its answer
   std::chrono::milliseconds store_timeout{10'000};  // A write waits this long for those of closed connections.
+  bool orders_writes = true;  // Requests of a separate admin listener neither wait for closed clients nor hold writes up.
 };
 
 class Server final : public Protocol {
@@ -46,7 +47,7 @@ class Server final : public Protocol {
   // Listens and serves when it returns. precondition: the address cannot be used; the message says why.
   // All references must outlive the server; `metrics` is made for as many loops.
   static Result<std::unique_ptr<Server>> start(ServerOptions options, io::LoopGroup& loops, Api& api,
-                                               ConnectionBudget& connections, MemoryBudget& memory,
+                                               ConnectionBudget& connections, admission::Gate& gate,
                                                ServerMetrics& metrics);
   // Stops without grace if that has not been done.
   ~Server() override;
@@ -59,7 +60,7 @@ class Server final : public Protocol {
   std::unique_ptr<ClientConnection> connect(io::FileDescriptor socket, const PeerAddress& peer,
                                             const ListenerLoop& on) override;
   void count_refusal(const ListenerLoop& on) override;
-  void begin_sweep(const ListenerLoop& on) override;
+  [[nodiscard]] bool begin_sweep(const ListenerLoop& on) override;
 
   const ServerOptions options_;
   std::vector<std::unique_ptr<LoopContext>> contexts_;  // one for each loop

@@ -41,9 +41,14 @@ std::shared_ptr<Run> copy_of_command(const Run& run) {
 }  // namespace
 
 Task<BlockingRunner::Finished> BlockingRunner::finish(std::shared_ptr<Run>& run) {
+  if (const std::size_t bytes = bytes_of_wait(*run); bytes > 0) {
+    admission::Permit& permit = session_.shares.waiter;
+    const bool is_admitted =
+        co_await session_.requester.admit(permit, {.bytes = bytes, .deadline = session_.deadline()});
+    if (!is_admitted) co_return finished_with_error(*run, memory_error(permit));
+  }
   Wait wait;
   checked_key_ = session_.identity.shared_api_key();
-  // Without room it may still find an element, so the error has time until the command would wait.
   if (std::exchange(has_waited_, false)) std::ignore = join_lines(wait, *run);
   std::optional<Finished> finished;
   while (!finished) {
@@ -84,15 +89,17 @@ Task<BlockingRunner::Finished> BlockingRunner::finish(std::shared_ptr<Run>& run)
 
 // ---- waiting
 
+std::size_t BlockingRunner::bytes_of_wait(const Run& run) const noexcept {
+  const std::size_t keys = run.steps.front().key_count;
+  const std::size_t bytes = waiter_bytes + 2 * run.size_bytes() + keys * (waited_key_bytes + line_.size());
+  return bytes > session_.shares.waiter.allowance(uncounted_bytes_max) ? bytes : 0;
+}
+
+// The first try may have named a longer line than the one with which the command was admitted.
 std::optional<std::string> BlockingRunner::join_lines(Wait& wait, const Run& run) {
   const Step& step = run.steps.front();
-  const std::size_t bytes = waiter_bytes + 2 * run.size_bytes() + step.key_count * (waited_key_bytes + line_.size());
-  if (MemoryShare& share = session_.shares.waiter; !share.grow_to(bytes)) {
-    // Until there is memory, it polls.
-    wait.retry_at = MonotonicClock::now() + failed_try_pause;
-    const bool polls = share.may_wait_for(bytes) && bytes <= uncounted_answer_bytes;
-    return polls ? std::nullopt : std::optional("OOM " + share.refusal().detail);
-  }
+  if (admission::Permit& permit = session_.shares.waiter; !permit.grow_to(bytes_of_wait(run)))
+    return "OOM " + permit.refusal().detail;
   std::vector<const Key*> keys;
   const std::size_t count = step.command->has(flags::waits_for_first_key) ? 1 : step.key_count;
   for (const DeclaredKey& declared : std::span(run.keys).first(count)) keys.push_back(&declared.key);
@@ -211,7 +218,7 @@ Task<BlockingRunner::Try> BlockingRunner::run_try(std::shared_ptr<Run>& run, con
   const auto blocking = std::make_shared<Blocking>(Blocking{only_looks, wait.kept});
   if (hand_over != nullptr) run->keys.push_back({blocking->ticket.emplace(hand_over->begin_try()).key()});
   run->blocking = blocking;
-  run->is_large = false;
+  run->is_large = run->keys.size() > bulk_arguments_min;  // Only a large run charges its keys before they are loaded.
 
   Try tried;
   std::string& answer = tried.finished.answer.emplace();

@@ -85,6 +85,8 @@ class BlockingRunner {
     bool is_paused = false;
   };
 
+  // Returns the memory that the wait needs beyond the connection's allowance.
+  [[nodiscard]] std::size_t bytes_of_wait(const Run& run) const noexcept;
   // Returns the error if the client has no room for another waiter.
   [[nodiscard]] std::optional<std::string> join_lines(Wait& wait, const Run& run);
   void note_empty_try(Wait& wait, Try& empty);

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "admission/permit.h"
 #include "io/cpu_time.h"
-#include "server/memory_budget.h"
 
 namespace armazem::resp {
 namespace {
@@ -71,7 +71,7 @@ bool CostMeter::begin_attempt(const CostLimits& limits, std::size_t loaded_bytes
   memory_granted_ = std::max(loaded_bytes, uncounted_command_bytes);
   answer_granted_ = uncounted_answer_bytes;
   begin_pass();
-  return loaded_bytes <= uncounted_answer_bytes || claim(limits_.command_share, loaded_bytes);
+  return loaded_bytes <= uncounted_answer_bytes || claim(limits_.command_permit, loaded_bytes);
 }
 
 void CostMeter::begin_pass() noexcept {
@@ -153,39 +153,41 @@ bool CostMeter::claim_memory() noexcept {
     exceed({});
     return false;
   }
-  if (!claim(limits_.command_share, memory_ + claimed_step_bytes)) return false;
+  if (!claim(limits_.command_permit, memory_ + claimed_step_bytes)) return false;
   memory_granted_ = memory_ + claimed_step_bytes;
   return true;
 }
 
 bool CostMeter::claim_answer(std::size_t bytes) noexcept {
   const std::size_t granted = bytes + claimed_step_bytes;
-  if (!hold(Memory::answer, 2 * granted) || !claim(limits_.answer_share, limits_.unsent_bytes + granted)) return false;
+  if (!hold(Memory::answer, 2 * granted) || !claim(limits_.answer_permit, limits_.unsent_bytes + granted)) return false;
   answer_granted_ = granted;
   return true;
 }
 
-bool CostMeter::claim(MemoryShare* share, std::size_t bytes) noexcept {
-  if (exceeded_ == Exceeded::memory) return false;  // The share must keep the reason of the first failure.
-  if (share == nullptr) return true;
-  if (share == limits_.command_share) share->expect_commit(commit_bytes_);
+bool CostMeter::claim(admission::Permit* permit, std::size_t bytes) noexcept {
+  if (exceeded_ == Exceeded::memory) return false;  // The permit must keep the reason of the first failure.
+  if (permit == nullptr) return true;
+  if (permit == limits_.command_permit) permit->expect_commit(commit_bytes_);
   // An answer is copied when its buffer doubles.
   const auto copy_of = [this](Memory answer) { return memory_of_[static_cast<std::size_t>(answer)] / 2; };
   const std::size_t unallocated = commit_bytes_ + copy_of(Memory::answer) + copy_of(Memory::answer_to_script);
-  if (limits_.may_take_reserve ? share->claim(bytes, unallocated) : share->grow_to(bytes)) return true;
+  const auto source = limits_.may_overdraw ? admission::Source::pool_or_overdraft : admission::Source::pool;
+  if (permit->grow({.bytes = bytes, .source = source, .unallocated_bytes = unallocated})) return true;
   if (!goes_on()) return false;
   exceeded_ = Exceeded::memory;
-  shortage_ = {share, bytes};
+  shortage_ = {permit, bytes};
   const bool is_for_answer =
-      share == limits_.answer_share || memory_of_[static_cast<std::size_t>(Memory::answer)] > bytes / 3;
-  if (is_for_answer && share->can_never_fit()) detail_ = ". Read smaller ranges, or use HSCAN, SSCAN or ZSCAN";
-  const NoRoom refusal = share->refusal();
-  // A limit below the maximum is what the command's other share has left over.
-  const MemoryShare* const other = share == limits_.answer_share ? limits_.command_share : limits_.answer_share;
-  const std::size_t beside = other != nullptr && refusal.limit < share->max() ? other->held() : 0;
-  error_ = share->can_never_fit()
+      permit == limits_.answer_permit || memory_of_[static_cast<std::size_t>(Memory::answer)] > bytes / 3;
+  if (is_for_answer && permit->can_never_fit()) detail_ = ". Read smaller ranges, or use HSCAN, SSCAN or ZSCAN";
+  const NoRoom refusal = permit->refusal();
+  // A limit below the maximum is what the command's other permit has left over.
+  const admission::Permit* const other =
+      permit == limits_.answer_permit ? limits_.command_permit : limits_.answer_permit;
+  const std::size_t beside = other != nullptr && refusal.limit < permit->max() ? other->held() : 0;
+  error_ = permit->can_never_fit()
                ? error_of(std::to_string(refusal.limit + beside) + " bytes of memory (" +
-                          std::string(share->setting()) + "): it needs at least " + std::to_string(bytes + beside))
+                          std::string(permit->setting()) + "): it needs at least " + std::to_string(bytes + beside))
                : "TRYAGAIN " + refusal.detail;
   return false;
 }

@@ -26,8 +26,8 @@
 #include "resp/execution/scan_bound.h"
 #include "resp/limits.h"
 
-namespace armazem {
-class MemoryShare;
+namespace armazem::admission {
+class Permit;
 }
 
 namespace armazem::resp {
@@ -48,10 +48,10 @@ struct CostLimits {
   std::size_t value_bytes_max = limits::value_bytes_default;
   TimeLimits time = {};
   // They must outlive the attempt. Without them, memory is free.
-  MemoryShare* command_share = nullptr;
-  MemoryShare* answer_share = nullptr;
-  std::size_t unsent_bytes = 0;  // Earlier answers have this much of their share.
-  bool may_take_reserve = true;
+  admission::Permit* command_permit = nullptr;
+  admission::Permit* answer_permit = nullptr;
+  std::size_t unsent_bytes = 0;  // Earlier answers have this much of their permit.
+  bool may_overdraw = true;
   std::chrono::nanoseconds (*clock)() noexcept = processor_time;
 };
 
@@ -59,7 +59,7 @@ class CostMeter final : public MemoryMeter {
  public:
   enum class Memory : std::uint8_t { data, members, answer, script, answer_to_script };
   struct Shortage {
-    MemoryShare* share = nullptr;
+    admission::Permit* permit = nullptr;
     std::size_t bytes = 0;
   };
 
@@ -137,7 +137,7 @@ class CostMeter final : public MemoryMeter {
 
   bool claim_memory() noexcept;
   bool claim_answer(std::size_t bytes) noexcept;
-  bool claim(MemoryShare* share, std::size_t bytes) noexcept;
+  bool claim(admission::Permit* permit, std::size_t bytes) noexcept;
   bool check_work(std::size_t more) noexcept;
   [[nodiscard]] std::size_t short_work_max() const noexcept;
   [[nodiscard]] std::string error_of(std::string_view limit) const;

@@ -11,9 +11,17 @@ namespace {
 
 class RunTest : public RespTest {
  protected:
+  // The answers belong to a client that has used up its quota.
+  RunTest() {
+    const auto client = std::make_shared<Client>();
+    taken_.belong_to(client);
+    answers_.belong_to(client);
+    EXPECT_TRUE(taken_.grow_to(taken_.max()));
+  }
+
   const std::string too_long_ = std::string(uncounted_answer_bytes, 'x');
-  AllMemory taken_{budget_};
-  MemoryShare answers_{budget_, MemoryUse::answers};
+  admission::Permit taken_{gate_, admission::MemoryUse::answers};
+  admission::Permit answers_{gate_, admission::MemoryUse::answers};
 
   std::shared_ptr<resp::Run> write(const Lines& lines) {
     std::shared_ptr<resp::Run> run = client_.plan_all(lines);
@@ -21,7 +29,7 @@ class RunTest : public RespTest {
     return run;
   }
   void submit(const std::shared_ptr<resp::Run>& run) {
-    run->meter.begin_attempt({.is_large = run->is_large, .answer_share = &answers_});
+    run->meter.begin_attempt({.is_large = run->is_large, .answer_permit = &answers_});
     EXPECT_EQ(test::value_of(executor_.run(transactor_.write(run, client_.session.deadline()))), Transactor::Done::yes);
   }
   // Runs a list of 200 elements through a command that fails after it has changed a page. Returns the answer.

@@ -23,6 +23,7 @@ constexpr std::chrono::seconds serving_time_max{1};
 constexpr std::chrono::seconds logged_script_time{1};
 constexpr std::chrono::milliseconds memory_pause{200};
 constexpr std::chrono::seconds memory_pauses_max{10};
+constexpr std::size_t negligible_bytes = std::size_t{1} << 20;
 
 std::size_t middle_unit(const Run& run) noexcept {
   std::size_t step = run.end_of_unit(0);
@@ -110,7 +111,7 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
   Advance state{std::move(run), out, unsent, held, StoreWait(session_)};
   if (state.run->is_divided) state.keep_first_unit();
   // A small read must not wait because an earlier one was large.
-  if (read_bytes_ > uncounted_answer_bytes && session_.services.memory.is_short(MonotonicClock::now()))
+  if (read_bytes_ > uncounted_answer_bytes && session_.services.gate.is_short(MonotonicClock::now()))
     forget_value_sizes();
   for (bool repeats = true; repeats;) {
     const RunDone done = co_await attempt(state);
@@ -135,11 +136,11 @@ Task<Runner::RunDone> Runner::attempt(Advance& state) {
     co_await session_.services.broker->pause_publisher();
   }
   RunDone done = Transactor::Done::reads_too_much;
-  if (session_.place.must_wait() && run.writes()) {
+  if (session_.requester.place.must_wait() && run.writes()) {
     waited = true;
-    Result<void> turn = co_await state.wait.await_turn(session_.place);
+    Result<void> turn = co_await state.wait.await_turn(session_.requester.place);
     if (!turn) done = fail(std::move(turn.error()));
-    if (session_.place.has_waited() && !session_.outlet->stays_open()) is_in_closed_line_ = true;
+    if (session_.requester.place.has_waited() && !session_.outlet->stays_open()) is_in_closed_line_ = true;
   }
   run.held_bytes_max = state.held != nullptr && may_be_held(run) ? state.held->room(state.unsent) : 0;
   if (state.has_held() && run.held_bytes_max == 0) {
@@ -156,8 +157,8 @@ Task<Runner::RunDone> Runner::attempt(Advance& state) {
     submitted_ = nullptr;
   }
   if (state.has_held() && !run.ticket) co_await state.held->drain();
-  // The pops may need the reserve.
-  if (announcement_ && done && !session_.shares.memory.has_reserve())
+  // The pops may need the overdraft.
+  if (announcement_ && done && !session_.requester.has_overdraft())
     co_await announcement_->served(Deadline::after(MonotonicClock::now(), serving_time_max));
   announcement_.reset();
   if (done && run.skip == Run::Skip::client_has_gone)
@@ -203,10 +204,10 @@ bool Runner::prepare(Run& run, std::size_t slot_bytes, std::size_t unsent) {
       .may_take_long = !run.is_large || !writes || api_key == nullptr || api_key->allows_somewhere(Right::script),
       .value_bytes_max = services.value_bytes_max,
       .time = services.script_time,
-      .command_share = &run.shares->command,
-      .answer_share = &run.shares->answers,
+      .command_permit = &run.shares->command,
+      .answer_permit = &run.shares->answers,
       .unsent_bytes = unsent,
-      .may_take_reserve = unsent <= uncounted_answer_bytes || session_.shares.memory.has_reserve()};
+      .may_overdraw = unsent <= uncounted_answer_bytes || session_.requester.has_overdraft()};
   std::size_t loaded_bytes = 0;
   if (run.is_large && writes) loaded_bytes = slot_bytes;
   if (!run.is_large && !writes && !run.keys.empty()) loaded_bytes = read_bytes_;
@@ -241,7 +242,7 @@ void Runner::announce_pushes(const Run& run) {
 
 Task<Runner::RunDone> Runner::submit_large(Advance& state) {
   Run* const run = state.run.get();
-  run->large_bytes_max = session_.services.memory.max();
+  run->large_bytes_max = session_.services.gate.budget_bytes();
   const Script* const script = first_script(*run);
   const RunningScripts::Entry killable(*session_.services.running_scripts, session_.identity.owner(), run->meter,
                                        run->writes());
@@ -285,7 +286,6 @@ AttemptResult Runner::result_of(const Advance& state, const RunDone& done) const
   if (run.skip == Run::Skip::earlier_run_has_failed) return {.was_skipped = true};
   const bool has_run = *done == Transactor::Done::yes;
   if (has_run && run.steps_done > 0) return {.has_answers = true};
-  const auto [share, bytes] = run.meter.shortage();
   const bool lacks_memory = run.meter.exceeded() == Exceeded::memory;
   // What a void pass has exceeded means nothing.
   return {.exceeded = has_run || lacks_memory ? run.meter.exceeded() : Exceeded::nothing,
@@ -293,7 +293,7 @@ AttemptResult Runner::result_of(const Advance& state, const RunDone& done) const
           .is_one_unit = run.end_of_unit(0) == run.steps.size(),
           .may_read_more = !run.writes() && read_bytes_ < ordinary_read_bytes_max,
           .has_unsent_answers = state.unsent > 0,
-          .may_get_memory = lacks_memory && share->may_wait_for(bytes)};
+          .may_get_memory = lacks_memory && run.meter.shortage().permit->may_wait()};
 }
 
 // ---- wait
@@ -358,28 +358,28 @@ Task<bool> Runner::wait_for_store(Advance& state, const Error& failure) {
 
 // It asks for twice as much, so a command whose need grows is repeated only a few times.
 Task<bool> Runner::wait_for_memory(Advance& state) {
-  const auto [share, lacking] = state.run->meter.shortage();
+  const auto [permit, lacking] = state.run->meter.shortage();
   state.progress.waited = true;
-  share->release();
-  const std::size_t bytes = std::max(lacking, std::min(2 * lacking, share->guaranteed() / 2));
-  const bool has_memory = co_await session_.shares.wait_for(*share, bytes);
+  const std::size_t bytes = std::max(lacking, std::min(2 * lacking, permit->guaranteed() / 2));
+  const bool has_memory = co_await session_.requester.admit(
+      *permit, {.bytes = bytes, .only_reads = !state.run->writes() && !state.run->blocking, .starts_over = true});
   if (has_memory) co_return true;
   co_return co_await pause_or_refuse(state);
 }
 
-// A small container may lack the memory only because other connections have it. The holder of the reserve cannot wait for
+// A small container may lack the memory only because other connections have it. The holder of the overdraft cannot wait for
 // those, so the command holds nothing and tries again. A job that a pop has found fits again in any case.
 bool Runner::may_fit_later(const Advance& state) const noexcept {
   const Run& run = *state.run;
-  const auto [share, bytes] = run.meter.shortage();
-  if (run.meter.exceeded() != Exceeded::memory || bytes > share->max() || !session_.outlet->stays_open()) return false;
-  if (!run.blocking && !share->can_never_fit()) return false;  // It has already waited in line.
+  const auto [permit, bytes] = run.meter.shortage();
+  if (run.meter.exceeded() != Exceeded::memory || bytes > permit->max() || !session_.outlet->stays_open()) return false;
+  if (!run.blocking && !permit->can_never_fit()) return false;  // It has already waited in line.
   if (!state.first_memory_pause) return true;
   if (!run.blocking && run.writes()) return false;  // Each try would hold up all other writes.
-  const MemoryBudget& budget = session_.services.memory;
+  const admission::Gate& gate = session_.services.gate;
   const std::size_t own = run.shares->command.held() + run.shares->answers.held();
   const bool others_hold =
-      budget.used(MemoryUse::commands) + budget.used(MemoryUse::answers) > own + small_share_bytes_max;
+      gate.used(admission::MemoryUse::commands) + gate.used(admission::MemoryUse::answers) > own + negligible_bytes;
   return (run.blocking || others_hold) && MonotonicClock::now() < *state.first_memory_pause + memory_pauses_max;
 }
 

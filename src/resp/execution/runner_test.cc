@@ -38,7 +38,7 @@ TEST_F(RunnerTest, ALargeAnswerGetsItsMemoryBeforeItIsMade) {
   std::string out;
   EXPECT_EQ(client_.advance(client_.plan_all({"GET a"}), out).rest, nullptr);
   EXPECT_TRUE(out == answer);
-  EXPECT_GE(budget_.used(MemoryUse::answers), answer.size());
+  EXPECT_GE(gate_.used(admission::MemoryUse::answers), answer.size());
 }
 
 TEST_F(RunnerTest, AWriteWhoseAnswerNeedsMoreMemoryHappensOnce) {
@@ -88,7 +88,7 @@ TEST_F(RunnerTest, WritesThatDoNotFitTogetherAreDividedAndKeepTheirOrder) {
 
 TEST_F(RunnerTest, WithoutMemoryItWaitsForTheClientOrSaysSo) {
   const std::string answer = given_large("a");
-  AllMemory all(budget_);
+  AllMemory all(gate_);
   EXPECT_THAT(client_.ask("GETDEL a"),
               testing::StartsWith("-TRYAGAIN all clients together have too many bytes of answers"));
 
@@ -145,7 +145,7 @@ TEST_F(RunnerTest, WhatCanNeverFitIsRefusedWithoutAnEffectAndCounted) {
               testing::HasSubstr("limit of 50331648 bytes of memory (--memory-budget): it needs at least"));
   EXPECT_EQ(metric_value("armazem_limit_refusals_total", "memory-budget"), refusals + 1);
   EXPECT_EQ(client_.ask("EXISTS n copy"), ":0\r\n");
-  EXPECT_EQ(budget_.used(MemoryUse::commands), 0U);
+  EXPECT_EQ(gate_.used(admission::MemoryUse::commands), 0U);
 }
 
 TEST_F(RunnerTest, WhenTheStoreFailsEachUnitGetsOneError) {

@@ -56,7 +56,7 @@ bool may_still_monitor(const Session& session) {
 
 // All monitors together must also fit a small container.
 std::size_t unsent_max_of_monitor(const Session& session) noexcept {
-  return std::min(monitor_unsent_bytes_max, session.services.memory.sure_max() / (4 * monitors_max));
+  return std::min(monitor_unsent_bytes_max, session.services.gate.container.sure_bytes() / (4 * monitors_max));
 }
 
 }  // namespace

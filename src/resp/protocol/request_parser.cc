@@ -148,11 +148,6 @@ std::size_t RequestParser::give_up(std::string_view input, std::string_view erro
   return std::exchange(at_, 0);
 }
 
-std::size_t RequestParser::expected_bytes(std::string_view input) const noexcept {
-  if (pieces_.empty()) return input.size();
-  return at_ + read_bulk_line(input.substr(at_)).length + at_ / pieces_.size() * (announced_ - pieces_.size());
-}
-
 void RequestParser::begin_to_drop(std::string_view input, std::string error) {
   const Piece name = pieces_.empty() ? Piece{} : pieces_.front();
   dropped_ = std::make_unique<Dropped>(

@@ -70,9 +70,8 @@ class RequestParser {
   [[nodiscard]] std::size_t give_up(std::string_view input, std::string_view error);
   // Forgets an incomplete request that the caller has parsed. Do not call it while one is being dropped.
   void restart();
-  // These two describe an incomplete request. Arguments that have not begun are taken to be like the earlier ones.
+  // This describes an incomplete request.
   [[nodiscard]] std::size_t announced_arguments() const noexcept { return is_dropping() ? 0 : announced_; }
-  [[nodiscard]] std::size_t expected_bytes(std::string_view input) const noexcept;
   [[nodiscard]] bool is_dropping() const noexcept { return dropped_ && dropped_->arguments_left > 0; }
 
  private:

@@ -56,7 +56,7 @@ class BrokerTest : public RespTest {
     on_loop([this] {
       const std::string_view name = "news";
       client_.session.subscriber = std::make_shared<Subscriber>(client_.session);
-      EXPECT_TRUE(client_.session.subscriber->subscribe(SubscriptionKind::channel, {&name, 1}, "subscribe"));
+      client_.session.subscriber->subscribe(SubscriptionKind::channel, {&name, 1}, "subscribe");
     });
   }
   ~BrokerTest() override {

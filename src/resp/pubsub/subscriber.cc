@@ -26,8 +26,8 @@ Subscriber::Subscriber(Session& session)
     : session_(session),
       demand_(session.services.feed),
       client_(session.shares.client()),
-      for_names_(session.services.memory, MemoryUse::standing),
-      for_messages_(session.services.memory, MemoryUse::messages),
+      for_names_(session.requester, admission::MemoryUse::subscriptions),
+      for_messages_(session.services.gate, admission::MemoryUse::messages),
       api_key_(session.identity.shared_api_key()),
       out_(&session.outlet->push_buffer()) {
   for_names_.belong_to(client_);
@@ -50,8 +50,11 @@ std::size_t Subscriber::bytes_with(SubscriptionKind kind, Arguments more) const 
   return bytes;
 }
 
-bool Subscriber::subscribe(SubscriptionKind kind, Arguments names, std::string_view word) {
-  if (!for_names_.grow_to(bytes_with(kind, names))) return false;
+Task<bool> Subscriber::admit(SubscriptionKind kind, Arguments names) {
+  return session_.requester.admit(for_names_, {.bytes = bytes_with(kind, names), .deadline = session_.deadline()});
+}
+
+void Subscriber::subscribe(SubscriptionKind kind, Arguments names, std::string_view word) {
   Names& own = names_[static_cast<std::size_t>(kind)];
   out_ = &held_;
   Reply reply(held_, session_.dialect);
@@ -65,16 +68,6 @@ bool Subscriber::subscribe(SubscriptionKind kind, Arguments names, std::string_v
     reply.bulk(name);
     reply.integer(count_for(kind));
   }
-  for_names_.shrink_to(name_bytes_);
-  return true;
-}
-
-// The holder of the reserve waits only for the store (server/memory_budget.h).
-bool Subscriber::may_fit_later(SubscriptionKind kind, Arguments names) const {
-  const MemoryBudget& budget = session_.services.memory;
-  const Shares& own = session_.shares;
-  const bool others_hold = !own.memory.has_reserve() && budget.passing() > own.input.held() + small_share_bytes_max;
-  return for_names_.may_wait_for(bytes_with(kind, names)) && (others_hold || budget.store_has_backlog());
 }
 
 void Subscriber::release() {
@@ -108,17 +101,17 @@ bool Subscriber::may_get(const RenderedMessage& message) {
 bool Subscriber::take(RenderedMessage& message) {
   if (!may_get(message)) return false;
   const std::string_view bytes = message.in(session_.dialect);
-  const bool needs_share = bytes.size() > session_.services.memory.allowance(output_kept_bytes);
-  if (counted_bytes_ > 0 && needs_share) send();  // The client may have read since.
-  // The share comes first, because a closed connection frees its copy only after all others have got theirs.
-  if (needs_share && !for_messages_.grow_to(counted_bytes_ + bytes.size())) {
+  const bool needs_permit = bytes.size() > for_messages_.allowance(output_kept_bytes);
+  if (counted_bytes_ > 0 && needs_permit) send();  // The client may have read since.
+  // The permit comes first, because a closed connection frees its copy only after all others have got theirs.
+  if (needs_permit && !for_messages_.grow_to(counted_bytes_ + bytes.size())) {
     close(Closing::slow);
     return false;
   }
   out_->append(bytes);
   bytes_since_send_ += bytes.size();
   // The buffer doubles as it grows.
-  if (2 * bytes_since_send_ >= session_.services.memory.allowance(2 * gathered_message_bytes)) send();
+  if (2 * bytes_since_send_ >= for_messages_.allowance(2 * gathered_message_bytes)) send();
   return !std::exchange(awaits_flush_, true);
 }
 
@@ -131,7 +124,7 @@ void Subscriber::send() {
   if (is_closed_) return;
   bytes_since_send_ = 0;
   const std::size_t unsent = session_.outlet->send_pushed() + held_.size();
-  counted_bytes_ = unsent > session_.services.memory.allowance(output_kept_bytes) ? unsent : 0;
+  counted_bytes_ = unsent > for_messages_.allowance(output_kept_bytes) ? unsent : 0;
   const std::size_t unsent_max = std::max(subscriber_unsent_bytes_max, 2 * session_.services.value_bytes_max);
   for_messages_.shrink_to(counted_bytes_);
   if (unsent > unsent_max || !for_messages_.grow_to(counted_bytes_)) close(Closing::slow);

@@ -34,12 +34,14 @@ class Subscriber : public std::enable_shared_from_this<Subscriber> {
 
   // ---- for the commands
 
-  // Subscribes to all names and confirms each. Returns false, and changes nothing, if it lacks the memory.
-  // The confirmations and all later messages are held back until `release`.
-  [[nodiscard]] bool subscribe(SubscriptionKind kind, Arguments names, std::string_view word);
-  // These two describe the last failure of `subscribe`.
+  // Waits for the memory of these subscriptions. Returns false if it gets none, and `refusal` says why.
+  Task<bool> admit(SubscriptionKind kind, Arguments names);
   [[nodiscard]] std::string refusal() const { return memory_error(for_names_); }
-  [[nodiscard]] bool may_fit_later(SubscriptionKind kind, Arguments names) const;
+  // Gives back the memory of names that were admitted, but have no subscription.
+  void settle_memory() noexcept { for_names_.shrink_to(name_bytes_); }
+  // Subscribes to names that were admitted, and confirms each. The confirmations and all later messages are held back until
+  // `release`.
+  void subscribe(SubscriptionKind kind, Arguments names, std::string_view word);
   void release();
   void unsubscribe(SubscriptionKind kind, std::string_view name);
 
@@ -61,7 +63,7 @@ class Subscriber : public std::enable_shared_from_this<Subscriber> {
   void flush();
   void close(Closing why);
 
-  // Call it regularly. It notices a change of the API key, and gives back the share of messages that have been sent.
+  // Call it regularly. It notices a change of the API key, and gives back the memory of messages that have been sent.
   void sweep();
 
  private:
@@ -72,9 +74,9 @@ class Subscriber : public std::enable_shared_from_this<Subscriber> {
 
   Session& session_;
   const FeedDemand demand_;
-  const std::shared_ptr<Client> client_;  // It has the accounts of the shares, also after an AUTH with another API key.
-  MemoryShare for_names_;
-  MemoryShare for_messages_;
+  const std::shared_ptr<Client> client_;  // Its quotas apply, also after an AUTH with another API key.
+  admission::Permit for_names_;
+  admission::Permit for_messages_;
   std::shared_ptr<const ApiKey> api_key_;
   std::array<Names, subscription_kinds> names_;
   std::size_t name_bytes_ = 0;

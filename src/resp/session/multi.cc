@@ -49,13 +49,13 @@ std::optional<std::string> Multi::enqueue(CheckedCommand checked) {
   return check_memory();
 }
 
-// Until the end of the run, the share of the input covers what has been queued.
+// Until the end of the run, the permit of the input covers what has been queued.
 std::optional<std::string> Multi::check_memory() {
-  MemoryShare& share = shares_.queue;
-  const bool is_counted = bytes_ > share.budget().allowance(uncounted_bytes_max);
-  if (!is_counted || share.claim(bytes_) || share.may_wait_for(bytes_)) return std::nullopt;
-  memory_error_ = share.refusal().detail;
-  return memory_error(share);
+  admission::Permit& permit = shares_.queue;
+  const bool is_counted = bytes_ > permit.allowance(uncounted_bytes_max);
+  if (!is_counted || permit.grow_to(bytes_) || permit.may_wait()) return std::nullopt;
+  memory_error_ = permit.refusal().detail;
+  return memory_error(permit);
 }
 
 void Multi::refuse() noexcept {
@@ -84,7 +84,7 @@ void Multi::empty_queue() noexcept {
 bool Multi::settle_memory() noexcept {
   shares_.watches.shrink_to(watched_bytes_);
   shares_.queue.shrink_to(bytes_);
-  return bytes_ <= std::max(shares_.queue.budget().allowance(uncounted_bytes_max), shares_.queue.held());
+  return bytes_ <= std::max(shares_.queue.allowance(uncounted_bytes_max), shares_.queue.held());
 }
 
 Task<void> Multi::wait_for_memory() {

@@ -65,21 +65,21 @@ TEST_F(MultiTest, WatchesCountAgainstTheBudget) {
   std::string line = "WATCH";
   for (std::size_t i = 0; i < 2'000; ++i) line += " " + std::to_string(i);
   EXPECT_EQ(client_.ask(line), "+OK\r\n");
-  const std::size_t used = budget_.used(MemoryUse::requests);
+  const std::size_t used = gate_.used(admission::MemoryUse::requests);
   EXPECT_GT(used, 0U);
   client_.ask(line);
-  EXPECT_EQ(budget_.used(MemoryUse::requests), used);
-  const AllMemory rest(budget_);
+  EXPECT_EQ(gate_.used(admission::MemoryUse::requests), used);
+  const AllMemory rest(gate_);
   EXPECT_THAT(client_.ask("WATCH more"), testing::StartsWith("-OOM"));
   EXPECT_EQ(client_.ask_in_turn({"MULTI", "EXEC"}), exec_failed);
-  EXPECT_EQ(budget_.used(MemoryUse::requests), 0U);
+  EXPECT_EQ(gate_.used(admission::MemoryUse::requests), 0U);
 }
 
 TEST_F(MultiTest, TheSourceOfAScriptCountsOnce) {
   const std::string source = "return 1 --" + std::string(30'000, 'x');
   client_.ask_in_turn({"SCRIPT LOAD '" + source + "'", "MULTI"});
   EXPECT_EQ(client_.ask_in_turn(Lines(10, "EVALSHA " + sha1_text(source) + " 0")), "+QUEUED\r\n");
-  EXPECT_EQ(budget_.used(MemoryUse::requests) / source.size(), 1U);
+  EXPECT_EQ(gate_.used(admission::MemoryUse::requests) / source.size(), 1U);
 }
 
 TEST_F(MultiTest, TheQueueHasALimitThatBeginsAnewWithEachMulti) {
@@ -97,7 +97,7 @@ TEST_F(MultiTest, TheQueueCountsAgainstTheBudgetUntilItIsRefused) {
   client_.ask("MULTI");
   EXPECT_EQ(client_.ask_in_turn(Lines(74, write)), "+QUEUED\r\n");
   EXPECT_THAT(client_.ask(write), testing::StartsWith("-OOM this needs at least"));
-  EXPECT_EQ(budget_.used(MemoryUse::requests), 0U);
+  EXPECT_EQ(gate_.used(admission::MemoryUse::requests), 0U);
   EXPECT_THAT(client_.ask("EXEC"),
               testing::AllOf(testing::StartsWith("-EXECABORT"), testing::HasSubstr("--memory-budget")));
 }

@@ -4,7 +4,7 @@
 // command, and then waits for the answers. So a client counts as *gone* if it closes later, during a wait for the server
 // that reaches a second, or if an answer cannot be sent.
 //
-// While newer writes wait for its connection (server/closed_clients.h), the commands of a client that has gone still run.
+// While newer writes wait for its connection (admission/closed_clients.h), the commands of a client that has gone still run.
 // Only its pops do not, because nobody would get their jobs. Otherwise no further write begins.
 //
 // Thread rule: the connection's loop. The store reads `shared_dropped` on any thread.

@@ -11,13 +11,14 @@
 
 #include "access/access.h"
 #include "access/restore_hint.h"
+#include "admission/gate.h"
 #include "ports/feed.h"
 #include "resp/scripts/running_scripts.h"
 #include "resp/scripts/script_store.h"
 #include "resp/session/microseconds.h"
 #include "resp/session/pop_gate.h"
 #include "resp/session/spare_cursors.h"
-#include "server/memory_budget.h"
+#include "server/clients.h"
 #include "service/lister.h"
 #include "service/transactor.h"
 
@@ -41,7 +42,7 @@ struct Services {
   ScriptStore& scripts;
   Access& access;
   Clients& clients;
-  MemoryBudget& memory;
+  admission::Gate& gate;
   const TimeSource& time;
   std::size_t value_bytes_max = limits::value_bytes_default;
   std::chrono::milliseconds store_timeout{10'000};

@@ -8,7 +8,7 @@
 namespace armazem::resp {
 
 Session::Session(const Services& used, std::uint64_t number, const PeerAddress& peer, std::size_t loop_index)
-    : services(used), id(number), identity(used.access, peer), shares(used, identity, loop_index, ending) {}
+    : services(used), id(number), identity(used.access, peer), shares(used, identity, requester, loop_index, ending) {}
 
 void Session::choose(ConnectionChoices chosen) noexcept {
   database = chosen.database;

@@ -38,7 +38,7 @@ class Session {
   const std::uint64_t id;
   Presence presence;
   const bool& ending = presence.ends();
-  ClosedClients::Place place{services.clients.closed};
+  admission::Requester requester{services.gate, ending};
   Identity identity;
   Shares shares;
   Multi multi{shares};

@@ -13,16 +13,17 @@ constexpr std::chrono::milliseconds rate_pause_max{200};
 
 }  // namespace
 
-std::string memory_error(const MemoryShare& share) { return note_refusal("OOM " + share.refusal().detail); }
+std::string memory_error(const admission::Permit& permit) { return note_refusal("OOM " + permit.refusal().detail); }
 
-Shares::Shares(const Services& services, const Identity& identity, std::size_t loop_index, const bool& ending)
-    : memory(services.memory, ending),
-      input(services.memory, MemoryUse::requests, &memory),
-      queue(services.memory, MemoryUse::requests, &memory),
-      watches(services.memory, MemoryUse::requests, &memory),
-      waiter(services.memory, MemoryUse::standing),
+Shares::Shares(const Services& services, const Identity& identity, admission::Requester& requester,
+               std::size_t loop_index, const bool& ending)
+    : input(requester, admission::MemoryUse::requests),
+      queue(requester, admission::MemoryUse::requests),
+      watches(requester, admission::MemoryUse::requests),
+      waiter(requester, admission::MemoryUse::subscriptions),
       services_(services),
       identity_(identity),
+      requester_(requester),
       loop_index_(loop_index),
       ending_(ending) {
   find_client();
@@ -34,7 +35,7 @@ void Shares::find_client() {
   client_id_ = now;
   client_ = services_.clients.find(now);
   turn_ = &client_->turns[loop_index_];
-  for (MemoryShare* const share : {&input, &queue, &watches, &waiter}) share->belong_to(client_);
+  for (admission::Permit* const permit : {&input, &queue, &watches, &waiter}) permit->belong_to(client_);
   leave_command_memory();
 }
 
@@ -54,20 +55,20 @@ Task<void> Shares::pay_for(std::size_t commands) {
 }
 
 void Shares::leave_command_memory() {
-  command_memory_ = std::make_shared<CommandMemory>(services_.memory, &memory);
+  command_memory_ = std::make_shared<CommandMemory>(requester_);
   command_memory_->command.belong_to(client_);
   command_memory_->answers.belong_to(client_);
 }
 
 bool Shares::hold_answer(std::size_t bytes) {
-  return bytes <= uncounted_answer_bytes || command_memory_->answers.claim(bytes);
+  return bytes <= uncounted_answer_bytes || command_memory_->answers.grow({.bytes = bytes, .can_wait = false});
 }
 
 bool Shares::hold_unsent(std::size_t bytes) {
-  MemoryShare& answers = command_memory_->answers;
+  admission::Permit& answers = command_memory_->answers;
   const bool is_counted = bytes > uncounted_answer_bytes;
   answers.shrink_to(is_counted ? bytes : 0);
-  return !is_counted || (identity_.is_authenticated() && answers.grow_to(bytes) && !answers.is_beyond_pool());
+  return !is_counted || (identity_.is_authenticated() && answers.grow_in_pool(bytes) && !answers.is_overdrawn());
 }
 
 }  // namespace armazem::resp

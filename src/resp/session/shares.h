@@ -9,27 +9,28 @@
 #include <optional>
 #include <string>
 
+#include "admission/requester.h"
 #include "resp/session/identity.h"
 #include "resp/session/services.h"
-#include "server/memory_wait.h"
 
 namespace armazem::resp {
 
 // A running command grows these from the store's thread.
 struct CommandMemory {
-  CommandMemory(MemoryBudget& budget, const MemoryWait* connection) noexcept
-      : command(budget, MemoryUse::commands, connection), answers(budget, MemoryUse::answers, connection) {}
-  MemoryShare command;
-  MemoryShare answers;
+  explicit CommandMemory(const admission::Requester& requester) noexcept
+      : command(requester, admission::MemoryUse::commands), answers(requester, admission::MemoryUse::answers) {}
+  admission::Permit command;
+  admission::Permit answers;
 };
 
-// Returns the error for a share that could not grow, and notes the refusal.
-[[nodiscard]] std::string memory_error(const MemoryShare& share);
+// Returns the error for a permit that could not grow, and notes the refusal.
+[[nodiscard]] std::string memory_error(const admission::Permit& permit);
 
 class Shares {
  public:
   // `ending` becomes true when the server stops or the client is gone. The references must outlive the shares.
-  Shares(const Services& services, const Identity& identity, std::size_t loop_index, const bool& ending);
+  Shares(const Services& services, const Identity& identity, admission::Requester& requester, std::size_t loop_index,
+         const bool& ending);
 
   // Follows a change of the API key or the address. The old client gets back all that the connection holds.
   void find_client();
@@ -47,17 +48,18 @@ class Shares {
 
   // ---- memory
 
-  MemoryWait memory;
-  MemoryShare input;
-  MemoryShare queue;  // This is for MULTI.
-  MemoryShare watches;
-  MemoryShare waiter;  // This is for a blocking command.
-  Task<bool> wait_for(MemoryShare& share, std::size_t bytes) { return memory.claim(share, bytes); }
+  admission::Permit input;
+  admission::Permit queue;  // This is for MULTI.
+  admission::Permit watches;
+  admission::Permit waiter;  // This is for a blocking command.
+  Task<bool> wait_for(admission::Permit& permit, std::size_t bytes) {
+    return requester_.admit(permit, {.bytes = bytes});
+  }
 
   [[nodiscard]] const std::shared_ptr<CommandMemory>& command_memory() const noexcept { return command_memory_; }
   // Leaves it to a run that the store may still have.
   void leave_command_memory();
-  // Takes the memory for an answer that is being made outside a run.
+  // Takes the memory for an answer that is being made outside a run, and so cannot wait.
   [[nodiscard]] bool hold_answer(std::size_t bytes);
   // Holds no more than the unsent answers need. Returns false if the pool has no space for them.
   bool hold_unsent(std::size_t bytes);
@@ -65,6 +67,7 @@ class Shares {
  private:
   const Services& services_;
   const Identity& identity_;
+  admission::Requester& requester_;
   const std::size_t loop_index_;
   const bool& ending_;
   ClientId client_id_{};

@@ -152,9 +152,9 @@ Task<void> empty_databases(Session& session, Flush flush, Reply& reply) {
 Task<void> flush_alone(Session& session, Flush flush, Arguments arguments, Reply& reply) {
   if (!has_only_flush_mode(arguments, 1)) co_return reply.error(syntax_error);
   if (!session.identity.may_somewhere(Right::remove, flush.name)) co_return reply.error(no_permission_for_key);
-  if (session.place.must_wait()) {
+  if (session.requester.place.must_wait()) {
     StoreWait wait(session);
-    const Result<void> turn = co_await wait.await_turn(session.place);
+    const Result<void> turn = co_await wait.await_turn(session.requester.place);
     if (!turn) co_return refuse_flush(session, turn.error(), reply);
   }
   if (meets_guard(flush, session.services, session.identity.api_key())) {

@@ -76,21 +76,16 @@ void leave_if_empty(Session& session) {
 // Returns the error, if there is one. It waits for the store and for memory.
 Task<std::optional<std::string>> add_subscriptions(Session& session, SubscriptionKind kind, Arguments names,
                                                    std::string_view word) {
-  for (StoreWait for_memory(session);;) {
-    const Result<void> listening =
-        co_await call_store(session, [&](Deadline until) { return session.services.feed.ready(until); });
-    co_await session.services.broker->catch_up(session.shares.loop_index());
-    if (!listening) co_return store_error(listening.error());
-    const MonotonicTime begun = MonotonicClock::now();
-    const bool is_subscribed = session.subscriber->subscribe(kind, names, word);
-    const bool may_wait = !is_subscribed && session.subscriber->may_fit_later(kind, names);
-    session.shares.turn().spend(MonotonicClock::now() - begun);
-    if (is_subscribed) co_return std::nullopt;
-    if (!may_wait) break;
-    const bool tries_again = co_await for_memory.pause_after(ErrorCode::overloaded);
-    if (!tries_again) break;
-  }
-  co_return session.subscriber->refusal();
+  const bool is_admitted = co_await session.subscriber->admit(kind, names);
+  if (!is_admitted) co_return session.subscriber->refusal();
+  const Result<void> listening =
+      co_await call_store(session, [&](Deadline until) { return session.services.feed.ready(until); });
+  co_await session.services.broker->catch_up(session.shares.loop_index());
+  const MonotonicTime begun = MonotonicClock::now();
+  if (listening) session.subscriber->subscribe(kind, names, word);
+  session.subscriber->settle_memory();
+  session.shares.turn().spend(MonotonicClock::now() - begun);
+  co_return listening ? std::nullopt : std::optional(store_error(listening.error()));
 }
 
 // A client that has its confirmation gets every later message, and PUBSUB NUMSUB of any process counts it.

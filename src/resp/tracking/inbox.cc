@@ -14,8 +14,8 @@ namespace armazem::resp {
 Inbox::Inbox(Session& session, TrackingLoop& loop)
     : session_(session),
       loop_(loop),
-      for_unsent_(session.services.memory, MemoryUse::messages),
-      for_names_(session.services.memory, MemoryUse::messages) {
+      for_unsent_(session.services.gate, admission::MemoryUse::messages),
+      for_names_(session.services.gate, admission::MemoryUse::messages) {
   for_unsent_.belong_to(session.shares.client());
   for_names_.belong_to(session.shares.client());
 }

@@ -47,12 +47,12 @@ class Inbox : public std::enable_shared_from_this<Inbox> {
   TrackingLoop& loop_;
   std::atomic<bool> is_closed_{false};
   std::size_t unsent_bytes_ = 0;  // The output has at most this many bytes of invalidations.
-  MemoryShare for_unsent_;
+  admission::Permit for_unsent_;
 
   Mutex mutex_;
   std::string names_ GUARDED_BY(mutex_);  // They follow each other as `put_text` writes them.
   bool has_everything_ GUARDED_BY(mutex_) = false;
-  MemoryShare for_names_ GUARDED_BY(mutex_);
+  admission::Permit for_names_ GUARDED_BY(mutex_);
 };
 
 }  // namespace armazem::resp

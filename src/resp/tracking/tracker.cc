@@ -26,7 +26,7 @@ Tracker::Tracker(Session& session, bool is_broadcast)
       hub_(*session.services.tracking),
       loop_(hub_.loop(session.shares.loop_index())),
       demand_(session.services.feed),
-      memory_(session.services.memory, MemoryUse::standing),
+      memory_(session.services.gate, admission::MemoryUse::subscriptions),
       api_key_(session.identity.shared_api_key()) {
   memory_.belong_to(session.shares.client());
   loop_.enter(*this, is_broadcast);
@@ -206,7 +206,7 @@ void Tracker::give_memory(std::size_t bytes) noexcept {
 
 // Subscriptions and blocked commands need the same share, and cannot give way.
 std::size_t Tracker::process_bytes_max() const noexcept {
-  return std::min(session_.services.memory.max() / 16, memory_.max() / 4);
+  return std::min(session_.services.gate.budget_bytes() / 16, memory_.max() / 4);
 }
 
 void Tracker::forget(Keys::iterator key) {

@@ -92,7 +92,7 @@ class Tracker {
   TrackingHub& hub_;
   TrackingLoop& loop_;
   const FeedDemand demand_;
-  MemoryShare memory_;
+  admission::Permit memory_;
   std::shared_ptr<const ApiKey> api_key_;
   TrackingOptions options_;  // Its prefixes have moved to `prefixes_`.
   Prefixes prefixes_;

@@ -134,7 +134,7 @@ TEST_F(TrackerTest, AFullInboxInvalidatesEverything) {
     for (std::size_t i = 0; i <= waiting_invalidations_bytes_max / name.size(); ++i) session_.inbox->add(name);
   };
   EXPECT_EQ(on_loop(overflow), invalidation_of_all);
-  EXPECT_EQ(budget_.used(MemoryUse::answers), 0U);
+  EXPECT_EQ(gate_.used(admission::MemoryUse::answers), 0U);
 }
 
 TEST_F(TrackerTest, NoLoopSkipsOwnWritesWheneverTheirEventsCome) {

@@ -97,7 +97,7 @@ def test_transactions_that_fit_only_one_at_a_time_all_finish(start_server: Start
 
 
 def fill_budget(redis: RespConnection) -> None:
-    """The open transaction has the reserve, and nearly all that its client may have of the pool."""
+    """The open transaction has the overdraft, and nearly all that its client may have of the pool."""
     assert redis("MULTI") == "OK"
     for _ in range(47):
         assert redis.pipeline([("SET", "held", b"h" * 7_400)] * 64) == ["QUEUED"] * 64
@@ -120,15 +120,15 @@ def test_requests_and_answers_wait_for_memory(start_server: Start, connect_redis
 
 
 def test_a_silent_connection_loses_memory_that_others_wait_for(start_server: Start, connect_redis: Connect) -> None:
-    server = start_server(*SMALL_BUDGET, "--body-timeout", "3s")
+    server = start_server(*SMALL_BUDGET)
     holder = connect_redis(server)
     fill_budget(holder)
     assert connect_redis(server)("SET", "large", VALUE) == "OK"
     assert holder.rest() == b""
 
 
-def test_a_blocked_connection_does_not_keep_the_reserve(start_server: Start, connect_redis: Connect) -> None:
-    server = start_server(*SMALL_BUDGET, "--body-timeout", "3s")
+def test_a_blocked_connection_does_not_keep_the_overdraft(start_server: Start, connect_redis: Connect) -> None:
+    server = start_server(*SMALL_BUDGET)
     holder = connect_redis(server)
     assert holder("WATCH", *(f"{i:0200}" for i in range(9_000))) == "OK"
     holder.send(encode("BRPOP", "none", 0))

@@ -1,9 +1,10 @@
-"""While memory is short, nothing waits in a circle, and what is small goes on. The settings are the defaults."""
+"""While memory is short, nothing waits in a circle, and what cannot wait goes on. The settings are the defaults."""
 
 import contextlib
 import os
 import select
 import socket
+import threading
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
@@ -11,7 +12,7 @@ import pytest
 
 from support.client import Client
 from support.contained_server import contained_server
-from support.http_raw import request_bytes
+from support.http_raw import RawConnection, request_bytes
 from support.metrics import fetch_metrics
 from support.resp import RespConnection, encode
 from support.resp_checks import Connect, MiB, held_bytes, is_error
@@ -35,19 +36,27 @@ def assert_all_returns(server: Server) -> None:
 
 @contextlib.contextmanager
 def uploads_under_way(server: Server, count: int, size: int) -> Iterator[None]:
-    """Each SET is half sent during the block, and must succeed after it."""
-    request = encode("SET", "upload", os.urandom(size))
+    """Each SET is half sent during the block, but does not stall. It must succeed after the block."""
+    request, may_finish = encode("SET", "upload", os.urandom(size)), threading.Event()
 
-    def finish(redis: RespConnection) -> object:
-        redis.send(request[size // 2 :])
-        return redis.read()
+    def upload(_: int) -> object:
+        with RespConnection(server.redis_address) as redis:
+            sent = size // 2
+            redis.send(request[:sent])
+            while not may_finish.wait(0.5):
+                redis.send(request[sent : sent + 1])
+                sent += 1
+            redis.send(request[sent:])
+            return redis.read()
 
-    with contextlib.ExitStack() as stack, ThreadPoolExecutor(count) as pool:
-        links = [stack.enter_context(RespConnection(server.redis_address)) for _ in range(count)]
-        list(pool.map(lambda redis: redis.send(request[: size // 2]), links))
-        until(lambda: held_bytes(server.address) >= 127 * MiB, 30, "the uploads to fill their client's part")
-        yield
-        assert list(pool.map(finish, links)) == ["OK"] * count
+    with ThreadPoolExecutor(count) as pool:
+        answers = pool.map(upload, range(count))
+        try:
+            until(lambda: held_bytes(server.address) >= 127 * MiB, 30, "the uploads to fill their client's quota")
+            yield
+        finally:
+            may_finish.set()
+        assert list(answers) == ["OK"] * count
 
 
 @pytest.mark.slow
@@ -86,8 +95,8 @@ def test_subscriptions_do_not_wait_for_uploads(connect_redis: Connect, count: in
 
 
 @pytest.mark.slow
-def test_pops_of_the_largest_jobs_need_only_the_reserve(connect_redis: Connect) -> None:
-    """The uploads pause until all pops are done, which can take longer than the default timeout."""
+def test_pops_of_the_largest_jobs_need_only_the_overdraft(connect_redis: Connect) -> None:
+    """The uploads last until all pops are done, which can take longer than the default timeout."""
     job = b"j" * 16 * MiB
     with contained_server(1024, "--body-timeout", "10m") as server, ThreadPoolExecutor(10) as pool:
         workers = [connect_redis(server) for _ in range(10)]
@@ -98,18 +107,18 @@ def test_pops_of_the_largest_jobs_need_only_the_reserve(connect_redis: Connect) 
             assert [answer for answer in answers if answer != [b"jobs", job]] == []
 
 
-def test_messages_and_small_answers_pass_uploads(connect_redis: Connect) -> None:
+def test_messages_small_http_answers_and_other_clients_pass_uploads(connect_redis: Connect) -> None:
     value = b"v" * 200_000
     with contained_server(1024) as server, contextlib.closing(Client(server.address)) as http:
         subscriber, redis = connect_redis(server), connect_redis(server)
         assert subscriber("SUBSCRIBE", "news") == [b"subscribe", b"news", 1]
         with uploads_under_way(server, 140, 1_000_000):
             until(lambda: waiting(server) > 0, 30, "uploads to wait")
-            assert redis("PUBLISH", "news", value) == 1
+            assert redis("EVAL", "return redis.call('publish', 'news', ('v'):rep(ARGV[1]))", 0, len(value)) == 1
             assert subscriber.read() == [b"message", b"news", value]
-            assert http.put("small", value).status == 201
+            with RawConnection(server.address, source="127.0.0.2") as other:
+                assert other.exchange(request_bytes("PUT", "/store/small", body=value)).status == 201
             assert http.get("small").status == 200
-            assert redis("GET", "small") == value
 
 
 def test_a_wait_ends_when_its_client_has_gone(connect_redis: Connect) -> None:
@@ -135,18 +144,18 @@ def test_a_wait_ends_when_its_client_has_gone(connect_redis: Connect) -> None:
 
 
 def test_a_subscription_waits_for_memory_that_uploads_have(connect_redis: Connect) -> None:
-    channels = range(10_000)
+    patterns = range(400)
     with contained_server(1024) as server:
         with uploads_under_way(server, 16, 10_000_000):
             for _ in range(20):
                 subscriber = connect_redis(server)
-                subscriber.send(encode("SUBSCRIBE", *channels))
+                subscriber.send(encode("PSUBSCRIBE", *patterns))
                 if not select.select([subscriber.socket], [], [], 2)[0]:
                     break
-                assert subscriber.read() == [b"subscribe", b"0", 1]
+                assert subscriber.read() == [b"psubscribe", b"0", 1]
             else:
                 pytest.fail("the memory never ran short")
-        assert [subscriber.read()[2] for _ in channels][-1] == len(channels)
+        assert [subscriber.read()[2] for _ in patterns][-1] == len(patterns)
 
 
 def test_a_subscription_does_not_wait_for_memory_that_other_subscriptions_have(connect_redis: Connect) -> None:

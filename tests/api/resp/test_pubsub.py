@@ -168,7 +168,7 @@ def test_subscriptions_count_against_the_share(start_server: Start, connect_redi
     server = start_server(*REDIS_PORT, "--memory-budget", "32MiB")
     subscriber = subscribed(connect_redis(server), "PSUBSCRIBE", *(f"a{i}*" for i in range(200)))
     assert held_bytes(server.address) > 3 * MiB
-    assert_error(connect_redis(server)("PSUBSCRIBE", *(f"b{i}*" for i in range(400))), "OOM", "--memory-budget")
+    assert_error(connect_redis(server)("PSUBSCRIBE", *(f"b{i}*" for i in range(500))), "OOM", "--memory-budget")
     assert_error(subscriber("SUBSCRIBE", *range(10_000)), "OOM", "--memory-budget")
     assert fetch_metrics(server.address).value("armazem_resp_subscriptions") == 200
     subscriber.send(encode("PUNSUBSCRIBE"))

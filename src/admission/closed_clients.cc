@@ -1,4 +1,4 @@
-#include "server/closed_clients.h"
+#include "admission/closed_clients.h"
 
 #include <sys/epoll.h>
 
