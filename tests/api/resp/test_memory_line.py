@@ -36,7 +36,8 @@ def test_paused_clients_hold_others_up_only_once(connect_redis: Connect) -> None
         worker.send(encode("BRPOP", *range(200), 0))
         for paused in [connect_redis(server) for _ in range(CLIENTS)]:
             paused.send(encode("GET", "value"))
-        until(lambda: waiting(server) > CLIENTS / 2, 30, "the paused clients to wait")
+        assert idle("PING") == "PONG"  # The loop has now seen the GETs.
+        until(lambda: waiting(server) > 0, 30, "the paused clients to wait")
         begun = time.monotonic()
         answers = [pool.submit(writer, "SET", "written", written), pool.submit(reader, "GET", "large")]
         assert [answer.result() for answer in answers] == ["OK", large]
