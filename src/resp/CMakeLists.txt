@@ -77,6 +77,7 @@ armazem_layer(resp
     scripts/pattern.cc
     scripts/redis_api.cc
     scripts/running_scripts.cc
+    scripts/script_cache.cc
     scripts/script_store.cc
     scripts/shebang.cc
     scripts/string_search.cc

@@ -63,6 +63,19 @@ namespace armazem {
   return request;
 }
 
+// Unlike a scan, whose prefix comes from a client, a transaction can list the server's own records.
+[[nodiscard]] inline KeyRange key_range(const KeyQuery& query) {
+  KeyRange range = key_range(scan_request_of(query));
+  if (Key::is_internal(query.prefix)) range.end = query.prefix + '\xFF';
+  return range;
+}
+
+// Returns the key of a record that was found in such a range.
+[[nodiscard]] inline Result<Key> listed_key(std::string text) {
+  if (Key::is_internal(text)) return Key::internal(std::string_view(text).substr(1));
+  return Key::parse(std::move(text));
+}
+
 [[nodiscard]] inline KeyListing listing_of(const ScanPage& page) {
   KeyListing listing{{}, page.next_after};
   listing.entries.reserve(page.entries.size());

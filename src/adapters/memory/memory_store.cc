@@ -62,7 +62,7 @@ void MemoryStore::load_page(PageSlot& page) {
 
 std::optional<KeyListing> MemoryStore::list_keys(const KeyQuery& query) {
   mutex_.assert_held();
-  return listing_of(scan_page(scan_request_of(query)));
+  return listing_of(scan_page(scan_request_of(query), key_range(query)));
 }
 
 std::size_t MemoryStore::page_count() {
@@ -174,23 +174,22 @@ Task<Result<ScanPage>> MemoryStore::scan(ScanRequest request, Deadline deadline)
   }
   if (deadline.expired(time_.now())) return Task<Result<ScanPage>>(too_late("the read"));
   const MutexLock lock(mutex_);
-  return Task<Result<ScanPage>>(scan_page(request));
+  return Task<Result<ScanPage>>(scan_page(request, key_range(request)));
 }
 
-ScanPage MemoryStore::scan_page(const ScanRequest& request) const {
+ScanPage MemoryStore::scan_page(const ScanRequest& request, const KeyRange& range) const {
   ScanPage page;
   std::size_t bytes = 0;
-  const KeyRange range = key_range(request);
   for (auto at = records_.lower_bound(range.first); at != records_.end() && at->first < range.end; ++at) {
     const std::string& text = at->first;
     const Record& record = at->second.record;
     if (page.entries.size() == request.limit || bytes >= request.bytes_max) return page;
     page.next_after = text;
     if (!record.live_at(request.now_ms)) {
-      page.passed.push_back(*Key::parse(text));
+      page.passed.push_back(*listed_key(text));
       continue;
     }
-    page.entries.push_back({*Key::parse(text), record, record.value.bytes.size()});
+    page.entries.push_back({*listed_key(text), record, record.value.bytes.size()});
     if (request.keys_only && record.value.form != ValueForm::paged) page.entries.back().record.value.bytes.clear();
     bytes += text.size() + page.entries.back().record.value.bytes.size();
   }

@@ -52,7 +52,7 @@ class MemoryStore final : public Store, public ChangeLog, private ChangeSink, pr
   std::optional<KeyListing> list_keys(const KeyQuery& query) override;
   [[nodiscard]] bool removes_ranges() const noexcept override { return true; }
   void remove_range(const RemovedRange& range, Workspace& workspace) REQUIRES(mutex_);
-  [[nodiscard]] ScanPage scan_page(const ScanRequest& request) const REQUIRES(mutex_);
+  [[nodiscard]] ScanPage scan_page(const ScanRequest& request, const KeyRange& range) const REQUIRES(mutex_);
   void store_slot(const Slot& slot) REQUIRES(mutex_);
   void store_page(const PageSlot& page, std::uint64_t now_ms) REQUIRES(mutex_);
   void drop_page(const Key& key, std::uint64_t now_ms) REQUIRES(mutex_);

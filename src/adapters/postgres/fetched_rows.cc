@@ -186,7 +186,7 @@ void FetchedRows::keep(std::size_t wanted, Row row) {
 Task<void> FetchedRows::fetch_listings(PgConnection& connection, KeyQuery query, Deadline deadline, Round& round) {
   for (std::size_t left = listings_.size() + 1; left > 0; --left) {
     const ScanRequest request = scan_request_of(query);
-    const std::vector<std::string> texts = scan_parameters(request, rows_to_scan(request));
+    const std::vector<std::string> texts = scan_parameters(request, key_range(query), rows_to_scan(request));
     const std::vector<std::string_view> parameters(texts.begin(), texts.end());
     connection.send(sql::scan_rows, parameters);
     PgReply reply = co_await connection.finish(deadline);

@@ -12,8 +12,7 @@ std::size_t rows_to_scan(const ScanRequest& request) noexcept {
   return request.limit + extra_rows;
 }
 
-std::vector<std::string> scan_parameters(const ScanRequest& request, std::size_t rows_max) {
-  KeyRange range = key_range(request);
+std::vector<std::string> scan_parameters(const ScanRequest& request, KeyRange range, std::size_t rows_max) {
   return {std::move(range.first),
           std::move(range.end),
           pg_bigint(rows_max),
@@ -27,7 +26,7 @@ Result<ScanPage> decode_scan_page(const PgResult& rows, std::size_t rows_max) {
   enum ScanColumn : std::uint8_t { is_live = RecordColumn::others, rows_seen, value_bytes };
   ScanPage page;
   for (int row = 0; row < rows.rows(); ++row) {
-    Result<Key> name = Key::parse(std::string(rows.bytes(row, RecordColumn::key)));
+    Result<Key> name = listed_key(std::string(rows.bytes(row, RecordColumn::key)));
     if (!name) return fail(ErrorCode::data_damaged, "stored row: wrong key");
     page.next_after = name->text();
     if (!rows.boolean(row, ScanColumn::is_live)) {

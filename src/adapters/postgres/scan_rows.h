@@ -12,7 +12,8 @@ namespace armazem {
 
 // Returns a few more than the page may have, so that a few deletes do not make it short.
 [[nodiscard]] std::size_t rows_to_scan(const ScanRequest& request) noexcept;
-[[nodiscard]] std::vector<std::string> scan_parameters(const ScanRequest& request, std::size_t rows_max);
+[[nodiscard]] std::vector<std::string> scan_parameters(const ScanRequest& request, KeyRange range,
+                                                       std::size_t rows_max);
 [[nodiscard]] Result<ScanPage> decode_scan_page(const PgResult& rows, std::size_t rows_max);
 
 }  // namespace armazem

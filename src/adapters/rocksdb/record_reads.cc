@@ -129,8 +129,10 @@ bool show_live_values(const Engine& engine, std::span<const std::string_view> ke
   return keys.size() == 1 || engine.db->GetLatestSequenceNumber() == before;
 }
 
-Result<ScanPage> scan_page(const Engine& engine, const ScanRequest& request, std::uint64_t batch_ms, bool& in_doubt,
-                           const rocksdb::Snapshot* snapshot) {
+namespace {
+
+Result<ScanPage> scan_range(const Engine& engine, const ScanRequest& request, const KeyRange& range,
+                            std::uint64_t batch_ms, bool& in_doubt, const rocksdb::Snapshot* snapshot) {
   if (auto checked = check_page(request.limit, limits::scan_entries_max); !checked) return fail(checked.error());
   std::optional<rocksdb::ManagedSnapshot> moment;
   if (snapshot == nullptr) snapshot = moment.emplace(engine.db).snapshot();
@@ -139,7 +141,6 @@ Result<ScanPage> scan_page(const Engine& engine, const ScanRequest& request, std
     const Result<Lookup> lookup = find_removals(engine, rocksdb::kReadAllTier, snapshot, removals);
     if (!lookup) return fail(lookup.error());
   }
-  const KeyRange range = key_range(request);
   const rocksdb::Slice end = range.end;
   rocksdb::ReadOptions read;
   read.fill_cache = false;  // a scan must not evict blocks that are read all the time
@@ -162,7 +163,7 @@ Result<ScanPage> scan_page(const Engine& engine, const ScanRequest& request, std
     if (removals.hides(*page.next_after, *stored)) continue;
     in_doubt = in_doubt || ReadTime{request.now_ms, batch_ms}.may_be_renewed(stored->record);
     if (!stored->record.live_at(request.now_ms)) continue;
-    auto key = Key::parse(*page.next_after);
+    auto key = listed_key(*page.next_after);
     if (!key) return fail(ErrorCode::data_damaged, "stored key: " + key.error().message);
     if (!request.keys_only) stored->record.value.bytes = stored->value;
     bytes += key->text().size() + stored->record.value.bytes.size();
@@ -172,6 +173,13 @@ Result<ScanPage> scan_page(const Engine& engine, const ScanRequest& request, std
   page.next_after.reset();
   page.read_bytes = meter.add(0);
   return page;
+}
+
+}  // namespace
+
+Result<ScanPage> scan_page(const Engine& engine, const ScanRequest& request, std::uint64_t batch_ms, bool& in_doubt,
+                           const rocksdb::Snapshot* snapshot) {
+  return scan_range(engine, request, key_range(request), batch_ms, in_doubt, snapshot);
 }
 
 // ---- for transactions
@@ -210,7 +218,8 @@ std::optional<KeyListing> EngineSource::list_keys(const KeyQuery& query) {
   has_stopped_ = has_stopped_ || failure_ || options_.is_on_loop;
   if (has_stopped_) return std::nullopt;
   const std::uint64_t batch_ms = options_.time ? options_.time->batch_ms : query.now_ms;
-  Result<ScanPage> page = scan_page(engine_, scan_request_of(query), batch_ms, in_doubt_, options_.snapshot);
+  Result<ScanPage> page =
+      scan_range(engine_, scan_request_of(query), key_range(query), batch_ms, in_doubt_, options_.snapshot);
   if (page) return listing_of(*page);
   if (page.error().code == ErrorCode::data_damaged) return KeyListing{.is_damaged = true};
   fail_with(std::move(page.error()));

@@ -118,10 +118,6 @@ Task<void> Planner::plan_script(const Command& command, Request request, Run& ru
     given.source = arguments[1];
     if (const auto error = compile_error(owner, given, session_.shares.turn()))
       co_return accept({&command, {}, nullptr, *error}, run);
-    // A read must not wait for the writer only to leave its source there.
-    if (!command.writes() && session_.services.running_scripts->delay_writes()) {
-      co_return accept({&command, std::move(request), std::make_shared<Script>(std::move(given))}, run);
-    }
     found = co_await call_store(session_, [&](Deadline until) { return scripts.add(owner, given, until); });
   }
   if (!found) co_return refuse(&command, store_error(found.error()), run);

@@ -1,16 +1,18 @@
-// Scripts by their digest. They are records of the store, so every process knows them, also after a restart. Each API key
-// has its own. A process remembers those that it uses for a moment.
+// Scripts by their digest. Each API key has its own.
+//
+// Those of SCRIPT LOAD are records of the store, so every process knows them, also after a restart. Those of EVAL are only
+// in the cache of their process, because an application that writes values into its scripts makes ever new ones.
 //
 // Thread rule: any thread.
 #pragma once
 
-#include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
-#include "core/mutex.h"
 #include "resp/scripts/script.h"
+#include "resp/scripts/script_cache.h"
 #include "service/transactor.h"
 
 namespace armazem::resp {
@@ -22,25 +24,33 @@ class ScriptStore {
   // `transactor` must outlive it. `owner` is the id of an API key, or empty.
   explicit ScriptStore(Transactor& transactor) noexcept : transactor_(transactor) {}
 
-  [[nodiscard]] Found remembered(std::string_view owner, std::string_view sha, MonotonicTime now) const;
-  // These ask the store.
+  [[nodiscard]] Found remembered(std::string_view owner, std::string_view sha, MonotonicTime now) {
+    return cache_.find(owner, sha, now);
+  }
+  // These ask the store. `add` is for EVAL, and writes nothing.
   Task<Result<Found>> find(std::string owner, std::string sha, Deadline deadline);
   Task<Result<Found>> add(std::string owner, Script script, Deadline deadline);
-  Task<Result<void>> flush(std::string owner, Deadline deadline);
+  Task<Result<Found>> load(std::string owner, Script script, Deadline deadline);
+
+  // ---- SCRIPT FLUSH calls the first until nothing is left, and then the second.
+
+  // Deletes a page of stored scripts. `after` is empty at first. Returns it for the next call, or nullopt at the end.
+  Task<Result<std::optional<std::string>>> delete_some(std::string owner, std::string after, Deadline deadline);
+  // Empties the owner's part of the cache. If the store is shared, the other processes follow within a second.
+  Task<Result<void>> forget(std::string owner, bool is_shared, Deadline deadline);
 
  private:
-  struct Remembered {
-    Found script;
-    MonotonicTime until;
+  struct Stored {
+    Version last_flush;  // It is nil if there was none.
+    std::optional<std::string> source;
+    bool needs_renewal = false;
   };
-  // `source`: to be stored if the script is missing.
-  Task<Result<Found>> load(std::string owner, std::string sha, std::optional<std::string> source, Deadline deadline);
-  void remember(const std::string& owner, const Found& script);
+  Task<Result<Stored>> read(std::string owner, std::string sha, Deadline deadline);
+  Task<Result<void>> write(std::string owner, Found script, Version last_flush, Deadline deadline);
+  Found remember(std::string owner, Found script, const Version& last_flush);
 
   Transactor& transactor_;
-  mutable Mutex mutex_;
-  std::map<std::string, std::map<std::string, Remembered, std::less<>>, std::less<>> known_ GUARDED_BY(mutex_);
-  std::size_t known_bytes_ GUARDED_BY(mutex_) = 0;
+  ScriptCache cache_;
 };
 
 }  // namespace armazem::resp

@@ -38,7 +38,7 @@ Task<void> script_load(Session& session, Arguments arguments, Reply& reply) {
   if (const auto error = compile_error(session.identity.owner(), script, session.shares.turn()))
     co_return reply.error(*error);
   const Result<ScriptStore::Found> added = co_await call_store(session, [&](Deadline until) {
-    return session.services.scripts.add(std::string(session.identity.owner()), script, until);
+    return session.services.scripts.load(std::string(session.identity.owner()), script, until);
   });
   added ? reply.bulk((*added)->sha) : reply.error(store_error(added.error()));
 }
@@ -63,9 +63,17 @@ Task<void> script_exists(Session& session, Arguments arguments, Reply& reply) {
 
 Task<void> script_flush(Session& session, Arguments arguments, Reply& reply) {
   if (!has_only_flush_mode(arguments, 2)) co_return reply.error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
-  const Result<void> flushed = co_await call_store(session, [&](Deadline until) {
-    return session.services.scripts.flush(std::string(session.identity.owner()), until);
-  });
+  ScriptStore& scripts = session.services.scripts;
+  const std::string owner(session.identity.owner());
+  for (std::optional<std::string> after = ""; after;) {
+    Result<std::optional<std::string>> deleted =
+        co_await call_store(session, [&](Deadline until) { return scripts.delete_some(owner, *after, until); });
+    if (!deleted) co_return reply.error(store_error(deleted.error()));
+    after = std::move(*deleted);
+  }
+  const bool is_shared = !session.services.is_alone;
+  const Result<void> flushed =
+      co_await call_store(session, [&](Deadline until) { return scripts.forget(owner, is_shared, until); });
   flushed ? reply.ok() : reply.error(store_error(flushed.error()));
 }
 

@@ -1,5 +1,7 @@
 """What released programs stored through the Redis protocol opens whole, and can be changed."""
 
+import hashlib
+
 import pytest
 
 from compatibility import redis_sample
@@ -43,3 +45,11 @@ def test_an_export(name, start_server):
     armazem("import", "--url", url_of(server), "--from", FIXTURES / name)
     load_script(server)  # An export has no scripts.
     assert_whole_and_usable(server, name)
+
+
+@pytest.mark.parametrize("name", fixtures("redis/*.tar.gz"))
+def test_script_flush_removes_a_stored_script(name, start_server, tmp_path):
+    server = start_server(*REDIS_PORT, *clock(), data=unpack(name, tmp_path / "data"))
+    exists = ["SCRIPT", "EXISTS", hashlib.sha1(redis_sample.SCRIPT.encode()).hexdigest()]
+    with RespConnection(server.redis_address) as redis:
+        assert redis.pipeline([exists, ["SCRIPT", "FLUSH"], exists]) == [[1], "OK", [0]]

@@ -130,5 +130,20 @@ TEST_P(StoreContract, NoListHasInternalKeys) {
   }
 }
 
+TEST_P(StoreContract, ATransactionListsTheInternalKeysOfAPrefix) {
+  for (const char* const name : {"note 1", "note 2", "notes"}) {
+    const Script note = increment("replaced below");
+    note->keys[0].key = Key::internal(name);
+    write({{}, {note}});
+  }
+  const Script listing = script({}, [](TransactionView& view) {
+    std::string names;
+    for (const auto& entry : view.list_keys(Key::internal("note ").text(), "").entries) names += entry.key.substr(1);
+    return names;
+  });
+  write({{}, {listing}});
+  EXPECT_EQ(listing->answer, "note 1note 2");
+}
+
 }  // namespace
 }  // namespace armazem::test

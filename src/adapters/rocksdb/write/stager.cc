@@ -64,6 +64,8 @@ bool Stager::is_expiry_announced(std::string_view key, const Record& record) con
 void Stager::stage_write(std::string_view key, const Record& record, std::string_view bytes, const Before& before,
                          std::uint64_t now_ms) {
   batch().garbage_bytes += before.value_bytes - std::min(before.value_bytes, bytes.size());
+  // No import or repeated request can name an internal key, so it needs no tombstone.
+  if (record.tombstone && Key::is_internal(key)) return stage_internal_deletion(key, before);
   const std::optional<std::uint64_t> place = indexed_place_of(key, record);
   // An entry that is due may have been moved to the old expiry, or to another lane.
   const std::uint64_t entry = before.place.value_or(0) - before.lead_ms;
@@ -77,6 +79,11 @@ void Stager::stage_write(std::string_view key, const Record& record, std::string
   if (!place) return;
   stage_place(key, *place);
   ++entries_added_;
+}
+
+void Stager::stage_internal_deletion(std::string_view key, const Before& before) {
+  stage_deletion(key);
+  if (before.place) batch().remove(purge_at, numbered_key(*before.place, key));
 }
 
 // All leaves of a batch have the same record but for their bytes, and so have all inner pages.

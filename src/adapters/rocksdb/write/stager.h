@@ -47,10 +47,11 @@ class Stager {
   // These keep the index right.
   void stage_write(std::string_view key, const Record& record, std::string_view bytes, const Before& before,
                    std::uint64_t now_ms);
+  void stage_internal_deletion(std::string_view key, const Before& before);
   void stage_pages(Workspace& workspace, std::uint64_t now_ms);
   // Turns a record that a removed range hides into its tombstone.
   void bury(std::string_view key, const StoredRecord& hidden, const Record& tombstone);
-  // Call it before the commit, so that the sweep keeps up with the entries that these three have added.
+  // Call it before the commit, so that the sweep keeps up with the entries that these have added.
   void charge_sweep() noexcept { sweep_debt.add_batch(std::exchange(entries_added_, 0)); }
 
   // These leave the index to the caller.
