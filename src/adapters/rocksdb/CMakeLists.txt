@@ -36,6 +36,7 @@ armazem_layer(rocksdb
     sorted_database.cc
     starts.cc
     sweep/burial.cc
+    sweep/eviction.cc
     sweep/record_sweep.cc
     synced_mark.cc
     write/footprint.cc

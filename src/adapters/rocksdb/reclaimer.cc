@@ -4,10 +4,13 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <memory>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
+
+#include "io/log.h"
 
 namespace armazem::rocks {
 namespace {
@@ -33,6 +36,9 @@ constexpr std::chrono::seconds short_compaction_pause{1};
 constexpr std::chrono::milliseconds compaction_poll{50};
 constexpr std::uint64_t purges_per_retention = 4;
 
+constexpr std::uint64_t few_tombstones_bytes = std::uint64_t{1} << 20;  // These are some ten thousand.
+constexpr std::chrono::hours eviction_warning_interval{1};
+
 using TablesByLevel = std::set<std::pair<int, std::string>>;
 
 // Returns the tables that have others below them.
@@ -57,6 +63,28 @@ std::vector<rocksdb::SstFileMetaData> newest_tables(const Engine& engine, Family
 
 std::uint64_t table_bytes(const Engine& engine, FamilyIndex family) {
   return engine.property(family, rocksdb::DB::Properties::kLiveSstFilesSize);
+}
+
+// Returns the median of a sample of the tombstones' times, or nullopt if none was read. Keys often grow with time, so the
+// sample spans all of them.
+std::optional<std::uint64_t> median_tombstone_ms(const Engine& engine, const std::atomic<bool>& is_cancelled) {
+  constexpr std::uint64_t bytes_per_step = std::uint64_t{128} << 10;  // So the sample has a few thousand.
+  const std::uint64_t stride = 1 + table_bytes(engine, tombstones_at) / bytes_per_step;
+  rocksdb::ReadOptions read;
+  read.fill_cache = false;
+  const std::unique_ptr<rocksdb::Iterator> at(engine.db->NewIterator(read, engine.tombstones()));
+  std::vector<std::uint64_t> times;
+  std::uint64_t count = 0;
+  for (at->SeekToFirst(); at->Valid() && !is_cancelled; at->Next()) {
+    if (count++ % stride != 0) continue;
+    if (const Result<StoredRecord> stored = decode_head(at->value().ToStringView())) {
+      times.push_back(stored->record.version.ms());
+    }
+  }
+  if (times.empty()) return std::nullopt;
+  const auto median = times.begin() + std::ssize(times) / 2;
+  std::ranges::nth_element(times, median);
+  return *median;
 }
 
 }  // namespace
@@ -85,20 +113,58 @@ void Reclaimer::note_batch(std::uint64_t batch_bytes, std::uint64_t garbage_byte
 void Reclaimer::tick() {
   shorten_logs();
   const bool is_quiet = time_.now() >= active_at_ + quiet_time;
-  if (!limit_waiting_tables() || is_compacting_ || !is_worth_compacting(is_quiet)) return;
+  if (!limit_waiting_tables() || is_compacting_) return;
+  const bool compacts = is_worth_compacting(is_quiet);
+  if (is_worth_evicting() && !(compacts && has_just_evicted_)) return begin_eviction();
+  if (!compacts) return;
+  has_just_evicted_ = false;
   if (logged_bytes_ >= short_log_bytes || disk_.is_full()) flush_all();
   garbage_bytes_ = written_bytes_ = 0;
   has_compacted_ = true;
   was_quiet_ = is_quiet;
   compacted_at_ = time_.now();
-  begin_compaction(records_at);
+  begin_in_background([this] { compact(records_at); });
 }
 
 void Reclaimer::purge_tombstones(std::uint64_t before_ms, std::uint64_t retention_ms) {
   engine_.tombstone_filter.remove_before(before_ms);
   if (is_compacting_ || before_ms <= tombstones_purged_before_ms_ + retention_ms / purges_per_retention) return;
   tombstones_purged_before_ms_ = before_ms;
-  if (table_bytes(engine_, tombstones_at) > 0) begin_compaction(tombstones_at);
+  if (table_bytes(engine_, tombstones_at) > 0) begin_in_background([this] { compact(tombstones_at); });
+}
+
+// ---- evicting tombstones
+
+bool Reclaimer::is_worth_evicting() const {
+  const bool is_short = !disk_.has_spare(std::min(nearly_full_bytes, options_.reserve_bytes / 2));
+  return is_short && time_.now() >= evicts_again_at_.load() &&
+         table_bytes(engine_, tombstones_at) > few_tombstones_bytes;
+}
+
+void Reclaimer::begin_eviction() {
+  has_just_evicted_ = true;
+  if (time_.now() >= warns_again_at_) {
+    warns_again_at_ = time_.now() + eviction_warning_interval;
+    log::warn("the disk is nearly full, so the oldest deleted keys are forgotten before --retention ends");
+  }
+  begin_in_background([this] { evict_tombstones(); });
+}
+
+// The limit holds only for this compaction. It may come from a clock that was ahead, and would then hit all new tombstones.
+void Reclaimer::evict_tombstones() {
+  const MonotonicTime begun = time_.now();
+  stop_counting();
+  if (const std::optional<std::uint64_t> median_ms = median_tombstone_ms(engine_, is_cancelled_)) {
+    engine_.tombstone_filter.evict_before(*median_ms + 1);
+    compact(tombstones_at);
+    engine_.tombstone_filter.evict_before(0);
+    evicted_before_ms_ = *median_ms + 1;
+  } else {
+    compact(tombstones_at);  // The tables have only markers of deleted entries.
+  }
+  // It works half of the time, in case the compaction never finds room.
+  const MonotonicTime now = time_.now();
+  evicts_again_at_ = now + std::max<MonotonicClock::duration>(now - begun, short_compaction_pause);
 }
 
 // ---- logs
@@ -190,12 +256,12 @@ bool Reclaimer::holds_merged_tables() const {
   return engine_.compactions->has_given_up() && std::ranges::any_of(merged_paths_, exists);
 }
 
-void Reclaimer::begin_compaction(FamilyIndex family) {
+void Reclaimer::begin_in_background(std::function<void()> work) {
   if (thread_.joinable()) thread_.join();
   is_compacting_ = true;
-  thread_ = std::thread([this, family] {
+  thread_ = std::thread([this, work = std::move(work)] {
     pthread_setname_np(pthread_self(), "armazem-reclaim");
-    compact(family);
+    work();
     is_compacting_ = false;
   });
 }

@@ -1,7 +1,8 @@
 // Gives the space of deleted data back. RocksDB alone does that only while writes keep coming (docs/adr/0038).
 //
 // It compacts when enough was deleted, which also removes the markers of deleted keys that lists would step over. When
-// the disk is nearly full, it keeps the write-ahead log and the change log short, and compactions small.
+// the disk is nearly full, it keeps the write-ahead log and the change log short, and compactions small. It then also
+// evicts the older half of the tombstones, again and again, until there is room or they are few.
 //
 // Thread rule: the writer's strand. Compactions run on a thread of its own.
 #pragma once
@@ -9,6 +10,7 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <thread>
 
 #include "adapters/rocksdb/disk_space.h"
@@ -31,6 +33,8 @@ class Reclaimer {
   void tick();
   // Lets compactions remove the tombstones before this time, and begins one a few times per retention.
   void purge_tombstones(std::uint64_t before_ms, std::uint64_t retention_ms);
+  // Returns the time before which tombstones were evicted since the last call, or 0. Their index entries are still there.
+  [[nodiscard]] std::uint64_t take_evicted_before_ms() noexcept { return evicted_before_ms_.exchange(0); }
   [[nodiscard]] bool is_flushing() const;
   // Merges the newest tables among themselves, and waits for that. Call it when a write finds no room.
   void merge_newest_tables(FamilyIndex family);
@@ -43,9 +47,12 @@ class Reclaimer {
   bool limit_waiting_tables();
   void flush_all();
   [[nodiscard]] bool is_worth_compacting(bool is_quiet) const;
-  void begin_compaction(FamilyIndex family);
+  [[nodiscard]] bool is_worth_evicting() const;
+  void begin_eviction();
+  void begin_in_background(std::function<void()> work);
 
   // These run on its thread.
+  void evict_tombstones();
   void compact(FamilyIndex family);
   bool push_tables_down(FamilyIndex family);
 
@@ -67,7 +74,11 @@ class Reclaimer {
   std::uint64_t activity_bytes_ = 0;  // It counts since `active_at_`.
   MonotonicTime active_at_ = time_.now();
   MonotonicTime compacted_at_ = MonotonicTime::min();
+  bool has_just_evicted_ = false;  // Evictions and compactions of `records` take turns.
+  MonotonicTime warns_again_at_ = MonotonicTime::min();
 
+  std::atomic<MonotonicTime> evicts_again_at_{MonotonicTime::min()};
+  std::atomic<std::uint64_t> evicted_before_ms_{0};
   std::atomic<bool> is_compacting_{false};
   std::atomic<bool> is_cancelled_{false};
   std::thread thread_;

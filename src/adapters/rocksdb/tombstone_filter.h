@@ -7,6 +7,7 @@
 
 #include <rocksdb/compaction_filter.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <string>
@@ -19,16 +20,20 @@ class TombstoneFilter final : public rocksdb::CompactionFilter {
  public:
   // The time must follow the trusted time (core/clock_guard.h). Until the first call, nothing is removed.
   void remove_before(std::uint64_t ms) noexcept { before_ms_ = ms; }
+  // Also removes those before this time, until it is set to 0 again.
+  void evict_before(std::uint64_t ms) noexcept { evicts_before_ms_ = ms; }
 
   [[nodiscard]] const char* Name() const override { return "TombstoneFilter"; }
   bool Filter(int /*level*/, const rocksdb::Slice& /*key*/, const rocksdb::Slice& stored, std::string* /*new_value*/,
               bool* /*value_changed*/) const override {
     const Result<StoredRecord> found = decode_head(stored.ToStringView());
-    return found && found->record.tombstone && found->record.version.ms() < before_ms_;
+    return found && found->record.tombstone &&
+           found->record.version.ms() < std::max(before_ms_.load(), evicts_before_ms_.load());
   }
 
  private:
   std::atomic<std::uint64_t> before_ms_{0};
+  std::atomic<std::uint64_t> evicts_before_ms_{0};
 };
 
 }  // namespace armazem::rocks

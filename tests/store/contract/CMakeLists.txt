@@ -45,6 +45,7 @@ armazem_test(faulty_store_test
 armazem_test(rocksdb_store_test
   LABEL contract
   SOURCES hot_records_test.cc record_codec_test.cc rocksdb_backup_test.cc rocksdb_disk_full_test.cc rocksdb_fault_test.cc rocksdb_log_test.cc rocksdb_many_tables_test.cc rocksdb_open_test.cc rocksdb_shortcuts_test.cc rocksdb_store_test.cc
+          rocksdb_eviction_test.cc
           rocksdb_manifest_test.cc
           rocksdb_slow_and_full_test.cc
           rocksdb_tombstones_test.cc

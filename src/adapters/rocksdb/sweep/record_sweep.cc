@@ -15,6 +15,7 @@ namespace {
 
 constexpr std::size_t sweep_bytes_max = std::size_t{16} << 20;  // Writes wait while a slice reads this much.
 constexpr std::size_t swept_record_bytes_kept = std::size_t{64} << 10;
+constexpr std::size_t evicted_entries_max = 2'048;  // Writes wait for this many lookups.
 constexpr std::array swept_lanes = {Lane::expiry, Lane::release, Lane::retention};
 
 struct IndexEntry {
@@ -55,12 +56,15 @@ Task<Result<ExpireReport>> RecordSweep::expire(ExpireRequest request, Deadline d
     left -= request.limit;
     const Result<ExpireReport> slice = sweep_slice(request);
     if (!slice) co_return slice;
+    evicted_before_ms_ = std::max(evicted_before_ms_, committer_.drained().reclaimer().take_evicted_before_ms());
+    const bool has_more_to_evict = eviction_.evict_some();
+    const bool has_more_to_purge = purge_evicted(slice->trusted_ms);
     const bool has_more_to_bury = burial_.bury_some();
     total = {slice->clock_ms,
              slice->trusted_ms,
              total.announced + slice->announced,
              total.removed + slice->removed,
-             slice->more || has_more_to_bury,
+             slice->more || has_more_to_evict || has_more_to_purge || has_more_to_bury,
              std::max(total.lag_ms, slice->lag_ms)};
     if (!total.more || left == 0 || deadline.expired(time_.now())) co_return total;
     co_await yield_now();
@@ -225,8 +229,22 @@ Result<std::uint64_t> RecordSweep::noted_time() {
 
 Task<Result<PurgeReport>> RecordSweep::purge(PurgeRequest request, Deadline deadline) {
   if (deadline.expired(time_.now())) co_return too_late("the write");
-  if (auto begun = stager_.begin_clean_up(); !begun) co_return fail(std::move(begun.error()));
   const std::uint64_t before_ms = request.before_at(time_.wall_ms());
+  const Result<PurgeReport> report = purge_slice(before_ms, request.limit);
+  if (report && !report->more) committer_.drained().reclaimer().purge_tombstones(before_ms, request.retention_ms);
+  co_return report;
+}
+
+// The same lane has values that earlier programs wrote, which only the trusted time may destroy.
+bool RecordSweep::purge_evicted(std::uint64_t trusted_ms) {
+  if (evicted_before_ms_ == 0) return false;
+  const Result<PurgeReport> report = purge_slice(std::min(evicted_before_ms_, trusted_ms), evicted_entries_max);
+  if (report && !report->more && evicted_before_ms_ <= trusted_ms) evicted_before_ms_ = 0;
+  return report && report->more;
+}
+
+Result<PurgeReport> RecordSweep::purge_slice(std::uint64_t before_ms, std::size_t limit) {
+  if (auto begun = stager_.begin_clean_up(); !begun) return fail(std::move(begun.error()));
   const std::string end = numbered_key(place_in(Lane::retention, before_ms));
   const rocksdb::Slice end_slice(end);
   rocksdb::ReadOptions read;
@@ -235,32 +253,32 @@ Task<Result<PurgeReport>> RecordSweep::purge(PurgeRequest request, Deadline dead
   PurgeReport report;
   std::size_t scanned = 0;
   const std::unique_ptr<rocksdb::Iterator> at(engine().db->NewIterator(read, engine().purge_entries()));
-  for (at->Seek(purge_from_); at->Valid() && scanned < request.limit; at->Next(), ++scanned) {
+  for (at->Seek(purge_from_); at->Valid() && scanned < limit; at->Next(), ++scanned) {
     batch().remove(purge_at, at->key().ToStringView());
+    batch().garbage_bytes += at->key().size();
     const Result<IndexEntry> entry = parse_index_entry(at->key().ToStringView());
-    if (!entry) co_return fail(entry.error());
+    if (!entry) return fail(entry.error());
     std::string stored;
     const rocksdb::Status status = read_record(entry->key, stored);
     if (status.IsNotFound()) continue;
-    if (!status.ok()) co_return fail(to_error(status, "reading a record before purging it"));
+    if (!status.ok()) return fail(to_error(status, "reading a record before purging it"));
     const auto head = decode_head(stored);
-    if (!head) co_return fail(head.error());
+    if (!head) return fail(head.error());
     if (retention_start_ms(head->record) != entry->place) {  // It was written again.
-      if (auto moved = move_on(entry->key, *head, entry->place); !moved) co_return fail(moved.error());
+      if (auto moved = move_on(entry->key, *head, entry->place); !moved) return fail(moved.error());
       continue;
     }
     stager_.stage_removal(entry->key);
     batch().garbage_bytes += head->value.size();
     ++report.removed;
   }
-  if (!at->status().ok()) co_return fail(to_error(at->status(), "looking for records to purge"));
+  if (!at->status().ok()) return fail(to_error(at->status(), "looking for records to purge"));
   report.more = at->Valid();
   std::string next = report.more ? at->key().ToString() : std::string();
 
-  if (auto committed = committer_.commit(); !committed) co_return fail(std::move(committed.error()));
+  if (auto committed = committer_.commit(); !committed) return fail(std::move(committed.error()));
   purge_from_ = std::move(next);
-  if (!report.more) committer_.drained().reclaimer().purge_tombstones(before_ms, request.retention_ms);
-  co_return report;
+  return report;
 }
 
 }  // namespace armazem::rocks

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "adapters/rocksdb/sweep/burial.h"
+#include "adapters/rocksdb/sweep/eviction.h"
 #include "core/sweep.h"
 
 namespace armazem::rocks {
@@ -40,11 +41,16 @@ class RecordSweep {
   [[nodiscard]] rocksdb::Status read_record(std::string_view key, std::string& stored) const;
   [[nodiscard]] Result<void> move_on(std::string_view key, const StoredRecord& stored, std::uint64_t place);
   [[nodiscard]] Result<std::uint64_t> noted_time();
+  [[nodiscard]] Result<PurgeReport> purge_slice(std::uint64_t before_ms, std::size_t limit);
+  // Returns true if it should be called again at once.
+  bool purge_evicted(std::uint64_t trusted_ms);
 
   Committer& committer_;
   Stager& stager_;
   Burial& burial_;
   const TimeSource& time_;
+  Eviction eviction_{committer_, stager_, time_};
+  std::uint64_t evicted_before_ms_ = 0;  // The index may still have entries of the tombstones before this time.
   std::string swept_record_;  // It is kept for its memory.
   std::string purge_from_;  // The next step of the purge continues here.
   std::optional<std::uint64_t> noted_ms_;
