@@ -230,7 +230,7 @@ struct ServerNode {
     };
     return std::make_unique<drop_in::DumpSaver>(
         *tiers.store, *tiers.changes,
-        drop_in::SaverOptions{settings.as_redis->files, settings.rocksdb.path, settings.rocksdb.reserve_bytes, settle});
+        drop_in::SaverOptions{settings.as_redis->files, settings.rocksdb.path, tiers.kept_free_bytes, settle});
   }
 
   MarkRestorePoint restore_marker() {

@@ -60,8 +60,9 @@ Result<Tiers> open_rocksdb(const Settings& settings, const TimeSource& time) {
   if (!store) return fail(std::move(store.error()));
   auto archiver = start_archiver(settings, (*store)->archive_source(), time);
   if (!archiver) return fail(std::move(archiver.error()).with_context("--archive"));
-  Executor& writes = (*store)->write_executor();
-  Tiers tiers = tiers_of(std::move(*store), writes);
+  RocksdbStore& opened = **store;
+  Tiers tiers = tiers_of(std::move(*store), opened.write_executor());
+  tiers.kept_free_bytes = [&opened] { return opened.kept_free_bytes(); };
   tiers.archiver = std::move(*archiver);
   return tiers;
 }

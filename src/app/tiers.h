@@ -2,6 +2,7 @@
 // that creates concrete adapters.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <span>
 #include <string>
@@ -71,6 +72,7 @@ struct Tiers {
   ChangeLog* changes = nullptr;  // of the store
   Feed* feed = nullptr;  // It belongs to the store, too.
   Executor* write_executor = nullptr;  // where group commit runs best
+  std::function<std::uint64_t()> kept_free_bytes;  // Only the embedded store has it.
   std::unique_ptr<archive::SecondCopy> archiver;  // It is null if the data directory has no archive.
   std::unique_ptr<Cache> cache;  // may be null
   std::unique_ptr<QueuePublisher> publisher;  // may be null

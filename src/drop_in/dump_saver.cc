@@ -45,9 +45,8 @@ class NewFiles {
   }
 
   Result<void> write(std::string_view bytes) {
-    std::error_code unknown;
-    if (std::exchange(has_written_, true) &&
-        fs::space(folder_, unknown).available < options_.reserve_bytes + 4 * bytes.size()) {
+    const bool is_small_dump = !std::exchange(has_written_, true) && bytes.size() < dump_step_bytes;
+    if (!is_small_dump && !has_room_for(bytes.size())) {
       return fail(ErrorCode::storage_full,
                   "there is no room for the dump in " + folder_.string() + " beside --store-reserve");
     }
@@ -86,6 +85,14 @@ class NewFiles {
   }
 
  private:
+  // The margin is for what clients write until the next look.
+  [[nodiscard]] bool has_room_for(std::uint64_t bytes) const {
+    const std::uint64_t kept = options_.kept_free_bytes();
+    const std::uint64_t margin = kept / 8;
+    std::error_code unknown;
+    return fs::space(folder_, unknown).available >= kept + margin + files_.size() * bytes;
+  }
+
   // Redis, and the user of a backup script, must still be able to read it.
   [[nodiscard]] Result<io::File> create_unfinished(const std::string& name) const {
     Result<io::File> file = io::File::open(unfinished_path(options_.files, name), O_WRONLY | O_CREAT | O_EXCL);

@@ -23,7 +23,8 @@ namespace armazem::drop_in {
 struct SaverOptions {
   FileOptions files;
   std::filesystem::path store;
-  std::uint64_t reserve_bytes = 0;  // A dump fails before it takes the room that the store needs.
+  // The store refuses writes when less than this is free, so a dump fails before that.
+  std::function<std::uint64_t()> kept_free_bytes;
   // It is awaited first, and returns the elements of failed blocking pops to their keys.
   std::function<Task<Result<void>>()> settle;
 };

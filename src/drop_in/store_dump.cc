@@ -10,7 +10,6 @@ namespace {
 
 using redis_files::DumpedKey;
 
-constexpr std::size_t dump_step_bytes = std::size_t{1} << 20;
 constexpr std::size_t dump_step_members = 16'384;
 
 Deadline dump_step_deadline() { return Deadline::after(MonotonicClock::now(), std::chrono::minutes(10)); }

@@ -9,7 +9,9 @@
 
 namespace armazem::drop_in {
 
-// It gets about a MiB at a time. An error ends the dump.
+inline constexpr std::size_t dump_step_bytes = std::size_t{1} << 20;
+
+// It gets at least `dump_step_bytes` at a time, except at the end. An error ends the dump.
 using WriteBytes = std::function<Result<void>(std::string_view bytes)>;
 
 Task<Result<void>> dump_store(StoreMoment& moment, redis_files::ItemSizes sizes, const WriteBytes& write);

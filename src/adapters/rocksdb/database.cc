@@ -4,9 +4,11 @@
 
 #include <algorithm>
 #include <bit>
+#include <filesystem>
 #include <thread>
 #include <utility>
 
+#include "adapters/rocksdb/log_files.h"
 #include "io/log.h"
 
 namespace armazem::rocks {
@@ -18,6 +20,15 @@ constexpr std::chrono::milliseconds flush_wait_max{700};  // The shortest defaul
 
 // Softer errors stop compaction for a while, not writes, and RocksDB recovers from them.
 bool stops_writes(const rocksdb::Status& error) { return error.severity() >= rocksdb::Status::kHardError; }
+
+std::uint64_t bytes_of_logs(const std::string& path) {
+  std::uint64_t bytes = 0;
+  std::error_code error;
+  for (std::filesystem::directory_iterator at(path, error), end; !error && at != end; at.increment(error)) {
+    if (log_number(at->path()) != 0) bytes += at->file_size(error);
+  }
+  return error ? 0 : bytes;
+}
 
 }  // namespace
 
@@ -41,16 +52,51 @@ class Database::FaultListener final : public rocksdb::EventListener {
 };
 
 Result<void> Database::open() {
-  if (disk_.free_bytes() < opening_bytes) {
-    return fail(ErrorCode::storage_full, "the data disk is full: " + std::to_string(disk_.free_bytes() >> 10) +
-                                             " KiB free, opening " + options_.path + " needs " +
-                                             std::to_string(opening_bytes >> 10) + " KiB; make room and start again");
+  Result<void> opened = check_room_to_open();
+  if (opened) opened = open_for_writes();
+  if (opened || opened.error().code != ErrorCode::storage_full) return opened;
+  if (!holds_database(options_.path).value_or(false)) return opened;
+  const Result<bool> is_unfinished = prepare_directory(options_);
+  if (!is_unfinished) return fail(is_unfinished.error());
+  if (!*is_unfinished) open_for_reads({ErrorCode::storage_full, "no room on the data disk to open the store for writes"});
+  if (!engine_) return opened;
+  disk_.measure(*engine_);
+  log::error("the disk is full, so the store serves only reads until there is room", {{"data", options_.path}});
+  return {};
+}
+
+// An opening that runs out of space leaves its unfinished tables behind, or aborts.
+Result<void> Database::check_room_to_open() const {
+  std::uint64_t needed = opening_bytes;
+  // The logs are larger than what they add to the tables, so the exact size rarely matters.
+  if (const std::uint64_t logged = bytes_of_logs(options_.path); logged > 0 && disk_.free_bytes() < needed + logged) {
+    Engine found(options_);
+    if (open_and_check(options_.path, found)) needed += found.memtable_bytes();
   }
-  auto engine = Engine::open(options_, OpenMode::first, std::make_shared<FaultListener>(*this));
+  if (disk_.free_bytes() >= needed) return {};
+  return fail(ErrorCode::storage_full, "the data disk is full: " + std::to_string(disk_.free_bytes() >> 10) +
+                                           " KiB free, opening " + options_.path + " needs " +
+                                           std::to_string(needed >> 10) + " KiB; make room and start again");
+}
+
+Result<void> Database::open_for_writes() {
+  auto engine = Engine::open(options_, mode_, std::make_shared<FaultListener>(*this));
   if (!engine) return fail(std::move(engine.error()));
+  mode_ = OpenMode::again;
   engine_ = std::move(*engine);
   reclaimer_ = std::make_unique<Reclaimer>(*engine_, disk_, options_, time_);
   return {};
+}
+
+// The lock keeps a second server and a restore away. Reads are right without it, so its failure does not stop them.
+void Database::open_for_reads(Error why) {
+  set_fault(std::move(why));
+  rocksdb::Env::Default()->LockFile(options_.path + "/LOCK", &lock_).PermitUncheckedError();
+  if (auto engine = Engine::open(options_, OpenMode::read_only, nullptr)) engine_ = std::move(*engine);
+}
+
+void Database::unlock() noexcept {
+  if (lock_ != nullptr) rocksdb::Env::Default()->UnlockFile(std::exchange(lock_, nullptr)).PermitUncheckedError();
 }
 
 Database::~Database() {
@@ -59,6 +105,7 @@ Database::~Database() {
   // Not after a failure: RocksDB would meet the failed log again. The next start replays what is in it.
   if (engine_ && !fault()) engine_->flush();
   engine_.reset();  // first, because its background threads may report a fault until then
+  unlock();
 }
 
 // ---- readers
@@ -182,20 +229,17 @@ void Database::reopen(std::uint64_t needed_bytes) {
     while (readers.inside != 0) std::this_thread::yield();
   }
   engine_.reset();
+  unlock();
   has_new_log_ = true;
   const Error cause = fault().value_or(Error());
   set_fault(std::nullopt);
-  auto engine = Engine::open(options_, OpenMode::again, std::make_shared<FaultListener>(*this));
-  const bool takes_writes = engine.has_value();
+  const Result<void> takes_writes = open_for_writes();
   if (takes_writes) {
-    reclaimer_ = std::make_unique<Reclaimer>(**engine, disk_, options_, time_);
     recoveries_.add();
     recoveries_tried_ = 0;
   } else {
-    set_fault(std::move(engine.error()));
-    engine = Engine::open(options_, OpenMode::read_only, nullptr);
+    open_for_reads(takes_writes.error());
   }
-  if (engine) engine_ = std::move(*engine);
   shut_ = false;
   shut_.notify_all();
   if (takes_writes) log::info("the database is open again", {{"after", cause.message}});

@@ -6,6 +6,8 @@
 // RocksDB 7.8 was seen to wait in it for ever, and to abort when it met the log that had failed
 // (tests/store/contract/rocksdb_disk_full_test.cc, a few runs in a hundred).
 //
+// A start must turn the replayed log into tables. Without room for that, it begins in the same state: open for reads.
+//
 // Thread rule: what readers, health and metrics use, from any thread; the rest on the writer's strand. Only
 // that replaces the engine, so it may use it without asking. The committer's thread may call `write` meanwhile.
 #pragma once
@@ -78,6 +80,10 @@ class Database final : public WriteSpace {
 
  private:
   class FaultListener;
+  [[nodiscard]] Result<void> check_room_to_open() const;
+  [[nodiscard]] Result<void> open_for_writes();
+  void open_for_reads(Error why);
+  void unlock() noexcept;
   void set_fault(std::optional<Error> fault);
   [[nodiscard]] std::optional<Error> fault() const;
   [[nodiscard]] bool is_flushing() const { return !fault() && reclaimer_->is_flushing(); }
@@ -92,6 +98,8 @@ class Database final : public WriteSpace {
   std::array<ReaderCount, 16> readers_;
   std::atomic<bool> shut_{false};
   std::unique_ptr<Engine> engine_;  // changes only while `shut_` is set and no reader is inside
+  OpenMode mode_ = OpenMode::first;  // It stays so until the database has been open for writes.
+  rocksdb::FileLock* lock_ = nullptr;  // RocksDB locks the directory only while it is open for writes.
 
   // The error that stops writes, as RocksDB's background threads and the writer report it.
   mutable Mutex mutex_;

@@ -101,8 +101,8 @@ Result<std::optional<ArchiveSource::Portion>> DatabaseSource::read(const Request
   stop_counting();
   const Database::ReadAccess access = database_.read();
   const Engine* const engine = database_.engine();
-  // A database that is open only for reading may show a batch whose sync has failed.
-  if (engine == nullptr || engine->is_read_only) {
+  // A database that is open only for reading may show a batch whose sync has failed. A start asks only for its position.
+  if (engine == nullptr || (engine->is_read_only && (request.after || request.slice_from))) {
     return fail(ErrorCode::unavailable, "the database could not be opened again");
   }
   rocksdb::ManagedSnapshot moment(engine->db);

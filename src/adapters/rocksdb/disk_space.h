@@ -37,6 +37,8 @@ class DiskSpace {
 
   // It asks the system at most every 100 ms while there is plenty.
   [[nodiscard]] std::uint64_t free_bytes() const;
+  // Returns the reserve, and what the next flush will write.
+  [[nodiscard]] std::uint64_t kept_bytes() const noexcept;
   // Returns whether this much can be written without using the reserve.
   [[nodiscard]] bool has_spare(std::uint64_t bytes) const;
   [[nodiscard]] bool is_full() const { return !has_spare(0); }
@@ -51,8 +53,6 @@ class DiskSpace {
   [[nodiscard]] Error full_error() const;
 
  private:
-  [[nodiscard]] std::uint64_t kept_bytes() const noexcept;
-
   const RocksdbOptions& options_;
   const TimeSource& time_;
   mutable std::atomic<std::uint64_t> free_bytes_{0};

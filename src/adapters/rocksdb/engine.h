@@ -53,7 +53,7 @@ enum class OpenMode : std::uint8_t {
   first,  // checks everything, and creates the database where there is none; see RocksdbStore::open
   backup,  // as `first`, but no start accepts the new database until `finish_backup`
   again,  // what `first` has opened before
-  read_only,  // while `again` fails: the log is replayed in memory only
+  read_only,  // while the others fail: the log is replayed in memory only
 };
 
 // A database: how it is set up, and, once it is open, its handles.

@@ -128,6 +128,7 @@ class EmbeddedStore final : public RocksdbStore {
   [[nodiscard]] Executor& write_executor() noexcept override { return strand_; }
   [[nodiscard]] Feed& feed() noexcept override { return committer_.feed(); }
   [[nodiscard]] ArchiveSource& archive_source() noexcept override { return archive_source_; }
+  [[nodiscard]] std::uint64_t kept_free_bytes() const noexcept override { return database_.disk().kept_bytes(); }
 
   Task<Found> get(const Key& key, Deadline deadline) override {
     if (deadline.expired(time_.now())) return Task<Found>(too_late("the read"));

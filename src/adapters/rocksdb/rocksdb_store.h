@@ -54,6 +54,7 @@ class RocksdbStore : public Store, public ChangeLog {
   // Creates the directory, or continues in one that is ours. Any other is an error that names the path and what to do,
   // and changes no file: precondition for a foreign or newer directory, one in use, one that cannot be created or
   // written; data_damaged for a database whose files fail their checks. `time` must outlive the store. Blocks.
+  // If the disk has no room for opening it, an existing store serves reads, and tries again as after a failed write.
   //
   // Destroying the store lets all calls end and closes. Callers must still be there to be resumed.
   static Result<std::unique_ptr<RocksdbStore>> open(const RocksdbOptions& options, const TimeSource& time);
@@ -63,6 +64,8 @@ class RocksdbStore : public Store, public ChangeLog {
   // Its listeners are called after the sync. Messages are never stored.
   [[nodiscard]] virtual Feed& feed() noexcept = 0;
   [[nodiscard]] virtual ArchiveSource& archive_source() noexcept = 0;
+  // The store calls its disk full when less than this is free. Any thread may call it.
+  [[nodiscard]] virtual std::uint64_t kept_free_bytes() const noexcept = 0;
 };
 
 struct BackupReport {

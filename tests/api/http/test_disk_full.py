@@ -89,7 +89,7 @@ def test_disk_full_and_room_again(disk, start_server, make_client, seeded):
 
 @pytest.mark.slow
 def test_start_on_a_full_disk(disk, start_server, make_client):
-    """After a stop the disk fills up from elsewhere: the data must still be readable, or the refusal must be clear."""
+    """After a stop the disk fills up from elsewhere: the data must still be readable."""
     (disk.seen / "data").mkdir()
     server = start_server("--store-reserve", "4MiB", data=disk.folder / "data", prefix=disk.enter)
     client = make_client(server)
@@ -103,17 +103,11 @@ def test_start_on_a_full_disk(disk, start_server, make_client):
                 ballast.flush()
         except OSError:
             pass  # full
-    try:
-        server.restart()
-    except AssertionError:
-        assert 0 < server.process.returncode < 128, server.log_tail()
-        assert "space" in server.log().lower() or "full" in server.log().lower(), server.log_tail()
-    else:
-        client = make_client(server)
-        assert client.get_raw("kept").body == b"value"
-        assert_problem(client.put("refused", b"x"), 503, "store-full", "store-unavailable")
-        client.close()
-        server.stop()
+    client = make_client(server.restart())
+    assert client.get_raw("kept").body == b"value"
+    assert_problem(client.put("refused", b"x"), 503, "store-full")
+    client.close()
+    server.stop()
     (disk.seen / "ballast").unlink()
     server.restart()
     assert make_client(server).get_raw("kept").body == b"value"
