@@ -93,6 +93,7 @@ void complete_settings(Settings& settings) {
   settings.reader.failover_wait = settings.writer.failover_wait;
   settings.reader.retention = settings.purger.retention;
   settings.operations.retention = settings.purger.retention;
+  settings.changes.retention = settings.purger.retention;
   settings.worker.retention = settings.purger.retention;
   settings.script_time.without_command = std::min(settings.script_time.without_command, settings.script_time.total);
   GroupCommitOptions& commit = settings.group_commit;

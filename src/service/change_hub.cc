@@ -75,7 +75,7 @@ Task<bool> ChangeHub::read_new() {
     }
     if (!page->lost) {
       if (page->next == request.after) co_return false;
-      keep(render_page(log_id, request.after, *page));
+      keep(render_page(log_id, request.after, *page, options_.retention));
       co_return page->changes.size() + page->left_out >= request.limit;
     }
   }
@@ -104,9 +104,25 @@ Task<void> ChangeHub::start_at_newest() {
   }
 }
 
-ChangeHub::PagePointer ChangeHub::render_page(std::string_view log_id, const LogPoint& after,
-                                              const ChangePage& page) const {
+std::chrono::milliseconds ChangeHub::remove_old_values(ChangePage& page) const {
+  const auto now_ms = static_cast<std::int64_t>(time_.wall_ms());
+  std::chrono::milliseconds life = options_.retention;
+  for (Change& change : page.changes) {
+    if (!change.value) continue;
+    const std::chrono::milliseconds age(now_ms - static_cast<std::int64_t>(change.version.ms()));
+    if (age >= options_.retention) {
+      change.value->bytes.reset();
+    } else {
+      life = std::min(life, options_.retention - age);
+    }
+  }
+  return life;
+}
+
+ChangeHub::PagePointer ChangeHub::render_page(std::string_view log_id, const LogPoint& after, const ChangePage& page,
+                                              std::chrono::milliseconds life) const {
   auto rendered = std::make_shared<Page>();
+  rendered->kept_until = time_.now() + life;
   rendered->after = after;
   rendered->next = page.next;
   if (page.changes.empty()) rendered->bytes = sizeof(Page);  // It has only passed messages, and must count all the same.
@@ -165,6 +181,10 @@ void ChangeHub::wake(Watch& watch, Wakeups& woken) {
 void ChangeHub::expire(MonotonicTime now) {
   Wakeups woken;
   const MutexLock lock(mutex_);
+  for (; !recent_.empty() && recent_.front()->kept_until <= now; recent_.pop_front()) {
+    recent_bytes_ -= recent_.front()->bytes;
+  }
+  std::erase_if(history_, [now](const PagePointer& page) { return page->kept_until <= now; });
   for (WatchList* list : {&waiting_, &line_}) {
     for (auto next = list->begin(); next != list->end();) {
       Watch& watch = *next++;
@@ -216,7 +236,8 @@ Task<Result<ChangeHub::HistoryRead>> ChangeHub::read_history(LogPoint after) {
     if (!log) co_return fail(std::move(log.error()));
     page->next = log->newest;
   }
-  HistoryRead found{render_page(log_id, after, *page), page->lost};
+  const std::chrono::milliseconds life = remove_old_values(*page);
+  HistoryRead found{render_page(log_id, after, *page, life), page->lost};
   if (!found.lost && found.page->next != after) share(found.page, start);
   co_return found;
 }

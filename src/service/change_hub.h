@@ -14,6 +14,9 @@
 // Every change that matches is sent once and in the order of the log (ports/changes.h), whatever restarts in between,
 // if the client comes back with the position that it was sent last.
 //
+// The log keeps values that have been deleted or replaced since. So a change that is older than the retention is sent
+// without its value, as a large one is. New changes are exempt, because an import gives them old versions.
+//
 // Thread rule: `expire` from any thread. A Watch is constructed on any thread; its methods run on the executor that
 // awaits `next`.
 #pragma once
@@ -56,6 +59,7 @@ struct ChangeHubOptions {
   std::chrono::milliseconds retry_interval{500};  // of a log that cannot be read
   std::chrono::milliseconds read_timeout{5'000};
   std::chrono::milliseconds heartbeat{15'000};
+  std::chrono::milliseconds retention = limits::retention_default;
   std::size_t kept_bytes_max = std::size_t{32} << 20;  // in memory, for all watches together
   std::size_t piece_bytes = std::size_t{256} << 10;  // a piece of text ends after the change that reaches it
   // Watches that are behind and read the log at the same time. Each takes a connection of the store, and writes need
@@ -89,7 +93,7 @@ class ChangeHub {
   // Name of the log and its newest position, as of now.
   Task<Result<ChangeLogState>> state();
 
-  // Wakes watches whose heartbeat is due. To be called a few times per second.
+  // Wakes watches whose heartbeat is due, and drops pages with old values. To be called a few times per second.
   void expire(MonotonicTime now);
 
   // Ends the loop and returns when that has happened. No watch may be left. Not on the executor.
@@ -113,6 +117,7 @@ class ChangeHub {
     LogPoint next;
     std::size_t bytes = 0;
     std::vector<RenderedChange> changes;
+    MonotonicTime kept_until;  // Then the retention of one of its values ends.
 
     // Whether a watch at `point` continues in this page, or has just seen all of it.
     [[nodiscard]] bool holds(const LogPoint& point) const;
@@ -132,7 +137,10 @@ class ChangeHub {
   Task<void> run();
   Task<bool> read_new();  // false: nothing more to read at the moment
   Task<void> start_at_newest();
-  [[nodiscard]] PagePointer render_page(std::string_view log_id, const LogPoint& after, const ChangePage& page) const;
+  // Returns how long the values that are left may be sent.
+  [[nodiscard]] std::chrono::milliseconds remove_old_values(ChangePage& page) const;
+  [[nodiscard]] PagePointer render_page(std::string_view log_id, const LogPoint& after, const ChangePage& page,
+                                        std::chrono::milliseconds life) const;
   void keep(const PagePointer& page);
   [[nodiscard]] KnownPages look_up(const LogPoint& after) const;
   Task<Result<HistoryRead>> read_history(LogPoint after);
