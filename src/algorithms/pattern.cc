@@ -69,6 +69,22 @@ bool matches_pattern(std::string_view pattern, std::string_view text, std::size_
   return pattern.find_first_not_of('*') == std::string_view::npos;
 }
 
+// The part before the first star can exclude a text, and a star at the end can take whatever follows the beginning.
+Match match_by_beginning(std::string_view pattern, std::string_view beginning) noexcept {
+  std::string_view rest = pattern;
+  for (const char next : beginning) {
+    if (rest.starts_with('*')) break;
+    if (rest.empty() || !take_one(rest, next)) return Match::no;
+  }
+  if (rest.empty()) return Match::no;
+  bool ends_with_star = false;
+  while (!rest.empty()) {
+    ends_with_star = rest.starts_with('*');
+    take_one(rest, '\0');
+  }
+  return ends_with_star && matches_pattern(pattern, beginning) ? Match::yes : Match::unknown;
+}
+
 std::string literal_beginning(std::string_view pattern) {
   std::string literal;
   for (; !pattern.empty() && !std::string_view("*?[").contains(pattern.front()); pattern.remove_prefix(1)) {

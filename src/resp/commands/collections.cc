@@ -25,6 +25,7 @@ constexpr std::size_t matched_members_max = 10'000;
 constexpr std::size_t matching_steps_max = std::size_t{4} << 20;
 // A script that has asked for a small page gets no more than Redis's `unpack` could take.
 constexpr std::size_t whole_page_elements_max = 7'900;
+constexpr std::size_t sorted_integers_max = 512;  // This is the default of Redis's `set-max-intset-entries`.
 
 template <class Kind>
 std::optional<Kind> if_usable(Call& call, Kind collection) {
@@ -77,8 +78,7 @@ std::optional<Collection> all_matches(Call& call, Members& members, const ScanOp
   return all;
 }
 
-// Some programs scan only once, with a large COUNT. So a first page outside of scripts looks that far, while it has no more
-// matches than a page of SCAN. Programs that follow the cursor rely on the pages of 0.5.0.
+// Some programs scan only once, with a large COUNT. So each page looks that far.
 template <class Kind>
 MemberPage scanned_page(Call& call, Kind& members, std::uint64_t cursor, const ScanOptions& options) {
   if constexpr (std::is_same_v<Kind, Members>) {
@@ -87,17 +87,14 @@ MemberPage scanned_page(Call& call, Kind& members, std::uint64_t cursor, const S
   constexpr std::size_t count_default = 10;  // Redis has the same.
   constexpr std::size_t step = ScanBound::usual_members;
   const std::size_t wanted = std::min<std::size_t>(options.count.value_or(count_default), members.size() + 1);
-  const std::size_t reach = cursor == 0 && call.script == nullptr ? wanted : std::min(wanted, step);
-  const std::size_t count = call.script != nullptr ? reach : call.meter.scans.grant(reach);
+  const std::size_t count = call.meter.scans.grant(wanted);
   MemberPage page{{}, cursor};
-  for (std::size_t covered = 0; covered < count && page.members.size() < limits::scan_entries_max && call.spend();
-       covered += step) {
+  for (std::size_t covered = 0; covered < count && call.spend(); covered += step) {
     MemberPage next = members.scan(page.cursor, std::min(count - covered, step));
     if (!keep_matching(call, next.members, options.pattern, matching_steps_max)) {
       call.meter.refuse("ERR the pattern needs more than " + std::to_string(matching_steps_max) +
                         " steps for one page");
     }
-    if (covered > 0 && page.members.size() + next.members.size() > limits::scan_entries_max) break;
     std::ranges::move(next.members, std::back_inserter(page.members));
     page.cursor = next.cursor;
     if (page.cursor == 0) break;
@@ -219,6 +216,14 @@ std::optional<MultiPop> parse_multi_pop(Call& call, std::string_view front, std:
 
 // ---- answers
 
+void sort_if_few_integers(Collection& members) {
+  const auto number_of = [](const CollectionMember& member) { return parse_counter(member.name); };
+  const auto is_integer = [&](const CollectionMember& member) { return number_of(member).has_value(); };
+  if (members.size() <= sorted_integers_max && std::ranges::all_of(members, is_integer)) {
+    std::ranges::sort(members, {}, number_of);
+  }
+}
+
 void reply_names(Call& call, const Collection& members) {
   for (const CollectionMember& member : members) {
     if (!call.spend()) return;
@@ -265,7 +270,8 @@ void scan_members(Call& call, Shape shape) {
     const auto options = parse_scan_options(members.empty() ? Arguments() : call.arguments.subspan(3),
                                             shape == Shape::hash ? Scanned::fields : Scanned::members, call.reply);
     if (!options || !is_usable_pattern(options->pattern, call)) return;
-    const MemberPage page = scanned_page(call, members, *cursor, *options);
+    MemberPage page = scanned_page(call, members, *cursor, *options);
+    if (shape == Shape::set) sort_if_few_integers(page.members);
     if (call.spend()) reply_scanned(call, page, options->omits_values ? Shape::set : shape);
   });
 }
@@ -286,7 +292,8 @@ void random_members(Call& call, Shape shape, std::string_view with_values) {
   }
   with_named_members(call, shape, [&](auto& members) {
     if (*count > 0 && !call.expects(std::min(static_cast<std::uint64_t>(*count), members.size()))) return;
-    const Collection picked = members.pick(*count);
+    Collection picked = members.pick(*count);
+    if (shape == Shape::set && std::cmp_greater_equal(*count, members.size())) sort_if_few_integers(picked);
     if (!has_count) return picked.empty() ? call.reply.null() : call.reply.bulk(picked.front().name);
     if (wants_values) return reply_with_values(call, picked, shape, call.reply.is_resp3());
     call.reply.array(picked.size());

@@ -59,6 +59,8 @@ void keys_of_blocking_multi_pop(Arguments arguments, KeyUses& uses);
 
 // ---- answers
 
+// Redis keeps a small set of integers in numeric order, and programs rely on that.
+void sort_if_few_integers(Collection& members);
 // Answers with the names, after the header of an array or a set.
 void reply_names(Call& call, const Collection& members);
 void reply_score(Call& call, double score);

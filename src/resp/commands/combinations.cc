@@ -185,6 +185,7 @@ class Combiner {
     for (const Scored& member : result_) members.push_back({member.name});
     if (product_ == Product::stored) return store_result(call_, shape_, std::move(members));
     std::ranges::sort(members, {}, &CollectionMember::name);
+    sort_if_few_integers(members);
     call_.reply.set(members.size());
     reply_names(call_, members);
   }

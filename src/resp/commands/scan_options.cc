@@ -58,19 +58,11 @@ bool is_usable_pattern(std::string_view pattern, Call& call) {
   return false;
 }
 
-bool matches_key(std::string_view pattern, std::string_view name, std::string_view key) {
-  const bool matches = matches_pattern(pattern, name);
+Match match_key(std::string_view pattern, std::string_view name, std::string_view key) {
   const std::optional<std::string_view> kept_of_key = kept_part_of_long_name(key);
-  if (!kept_of_key) return matches;
-  const std::string_view kept = name.substr(0, name.size() - (key.size() - kept_of_key->size()));
-  const std::string beginning = literal_beginning(pattern);
-  const bool surely_matches = pattern == name || (pattern.ends_with('*') && matches_pattern(pattern, kept));
-  const bool may_match = beginning.starts_with(kept) || (beginning != pattern && kept.starts_with(beginning));
-  if (may_match && !surely_matches) {
-    note_refusal("KEYS or SCAN could compare a pattern only with the short form of a name of more than " +
-                 std::to_string(limits::key_bytes_max) + " bytes, so that key may be missing from the answer");
-  }
-  return matches;
+  if (!kept_of_key) return matches_pattern(pattern, name) ? Match::yes : Match::no;
+  if (pattern == name) return Match::yes;
+  return match_by_beginning(pattern, name.substr(0, name.size() - (key.size() - kept_of_key->size())));
 }
 
 }  // namespace armazem::resp

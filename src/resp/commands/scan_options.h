@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "algorithms/pattern.h"
 #include "resp/protocol/reply.h"
 #include "resp/protocol/request_parser.h"
 
@@ -27,8 +28,11 @@ struct ScanOptions {
 [[nodiscard]] std::optional<ScanOptions> parse_scan_options(Arguments arguments, Scanned scanned, Reply& reply);
 [[nodiscard]] bool is_usable_pattern(std::string_view pattern, Reply& reply);
 [[nodiscard]] bool is_usable_pattern(std::string_view pattern, Call& call);
-// `name` is that of `key`. Of a very long name only the short form is stored. If the rest could change the result, the
-// log and the metric of limits say so.
-[[nodiscard]] bool matches_key(std::string_view pattern, std::string_view name, std::string_view key);
+// `name` is that of `key`. Of a very long name only the beginning is stored. If the rest could change the result, the
+// command must fail with this error.
+[[nodiscard]] Match match_key(std::string_view pattern, std::string_view name, std::string_view key);
+inline constexpr std::string_view unknown_match =
+    "the pattern cannot be matched against a name of more than 1024 bytes, because only its first 940 are stored. "
+    "Use a pattern such as 'prefix*', which shows that key";
 
 }  // namespace armazem::resp

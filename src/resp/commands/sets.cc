@@ -1,4 +1,4 @@
-// Sets. The members of a small one are in bytewise order. Commands on several sets are in combinations.cc.
+// Sets. The members of a small one are in bytewise or numeric order. Commands on several sets are in combinations.cc.
 #include <algorithm>
 #include <array>
 #include <string>
@@ -25,7 +25,8 @@ void sadd(Call& call) {
 void smembers(Call& call) {
   auto members = members_of(call, Shape::set);
   if (!members || !call.expects(members->size())) return;
-  const Collection all = members->all_in_order();
+  Collection all = members->all_in_order();
+  sort_if_few_integers(all);
   call.reply.set(all.size());
   reply_names(call, all);
 }
@@ -67,7 +68,8 @@ void spop(Call& call) {
   const std::uint64_t count = std::min(*given, members->size());
   const bool takes_all = count > 0 && count == members->size();
   if (!call.expects(count) || (!takes_all && !call.affords(count))) return;
-  const Collection picked = members->pick(static_cast<std::int64_t>(count));
+  Collection picked = members->pick(static_cast<std::int64_t>(count));
+  if (takes_all) sort_if_few_integers(picked);
   if (has_count) call.reply.set(picked.size());
   if (!has_count && picked.empty()) call.reply.null();
   reply_names(call, picked);

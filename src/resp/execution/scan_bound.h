@@ -1,6 +1,5 @@
-// Bounds how far HSCAN and its relatives look. Outside of scripts, a first page may look as far as COUNT says. If its
-// command or its EXEC is then refused, it runs again with the pages of 0.5.0. If those lack memory, each further run
-// gets a tenth.
+// Bounds how far SCAN and its relatives look within a run. A page may look as far as COUNT says. If its command, script or
+// EXEC is then refused, it runs again with pages of `usual_members`. If those lack memory, each further run gets a tenth.
 #pragma once
 
 #include <algorithm>
@@ -11,7 +10,6 @@ namespace armazem::resp {
 
 class ScanBound {
  public:
-  // Scripts never get more. Their work on a page has limits of time and size, and on SQL it can cost a pass for each key.
   static constexpr std::size_t usual_members = 10'000;
   // On SQL, each miss of pages repeats the scan from its beginning, so its cost grows with the square of its length.
   static constexpr std::size_t members_on_sql_max = 100'000;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <limits>
 #include <optional>
 #include <set>
 #include <string>
@@ -26,24 +27,29 @@ constexpr std::size_t listed_key_work = 512;
 struct ListedNames {
   std::vector<std::string> names;
   std::string position;  // It is empty at the end.
+  bool is_in_doubt = false;  // The pattern could not decide about a long name, so the names are incomplete.
 };
 
 struct NameSearch {
   int database = 0;
   ScanOptions options = {};
   Needs wanted = needs::sight;
+  std::size_t count = std::numeric_limits<std::size_t>::max();  // It looks at one page of the store, or this many keys.
 };
 
-// Returns false if the page has left the database, or a limit is exceeded.
-bool take_names(Call& call, const KeyListing& listing, const NameSearch& search, std::vector<std::string>& names) {
+// Returns false if the page has left the database, a limit is exceeded, or a name is in doubt.
+bool take_names(Call& call, const KeyListing& listing, const NameSearch& search, ListedNames& listed) {
   const ScanOptions& options = search.options;
   for (const KeyListing::Entry& entry : listing.entries) {
     if (!is_in_redis_database(search.database, entry.key)) return false;
     std::string name = redis_name_of_key(search.database, entry.key);
     if (!call.spend(listed_key_work + name.size() * options.pattern.size())) return false;
-    const bool matches =
-        (!options.type || options.type == row_of(entry.shape).name) && matches_key(options.pattern, name, entry.key);
-    if (matches && !missing_right(call.script->api_key.get(), search.wanted, name)) names.push_back(std::move(name));
+    if (options.type && options.type != row_of(entry.shape).name) continue;
+    const Match match = match_key(options.pattern, name, entry.key);
+    if (match == Match::no || missing_right(call.script->api_key.get(), search.wanted, name)) continue;
+    listed.is_in_doubt = match == Match::unknown;
+    if (listed.is_in_doubt) return false;
+    listed.names.push_back(std::move(name));
   }
   const std::optional<std::string>& next = listing.next_after;
   // A page that ends early has passed many deleted keys, which take as long.
@@ -52,18 +58,27 @@ bool take_names(Call& call, const KeyListing& listing, const NameSearch& search,
   return call.spend(passed * listed_key_work) && (!next || is_in_redis_database(search.database, *next));
 }
 
-ListedNames list_names(Call& call, const NameSearch& search, const std::string& after = {},
-                       bool goes_to_the_end = true) {
+void shorten(KeyListing& listing, std::size_t keys_max) {
+  if (listing.entries.size() <= keys_max) return;
+  listing.entries.resize(keys_max);
+  listing.next_after = listing.entries.back().key;
+}
+
+ListedNames list_names(Call& call, const NameSearch& search, const std::string& after = {}) {
   ListedNames listed;
+  std::size_t looked_at = 0;
   const std::string beginning = literal_beginning(search.options.pattern);
   for (const std::string& prefix :
        permitted_prefixes(call.script->api_key.get(), search.wanted, search.database, beginning)) {
     if (prefix + '\xFF' <= after) continue;  // Keys are UTF-8, so none with this prefix is greater.
     for (std::optional<std::string> next = after.starts_with(prefix) ? after : ""; next;) {
       KeyListing listing = call.view.list_keys(prefix, *next);
-      if (!take_names(call, listing, search, listed.names)) return listed;
+      // A script may pass the whole page to `unpack`, which takes no more than 8,000 values.
+      if (search.count > std::max(looked_at, limits::scan_entries_max)) shorten(listing, search.count - looked_at);
+      if (!take_names(call, listing, search, listed)) return listed;
+      looked_at += listing.entries.size();
       next = std::move(listing.next_after);
-      if (!next || goes_to_the_end) continue;
+      if (!next || looked_at < search.count) continue;
       listed.position = std::move(*next);
       return listed;
     }
@@ -90,6 +105,12 @@ bool may_list(Call& call) {
   return false;
 }
 
+// Otherwise it has answered with an error.
+bool is_certain(Call& call, const ListedNames& listed) {
+  if (listed.is_in_doubt) call.refuse("ERR " + std::string(unknown_match));
+  return !listed.is_in_doubt;
+}
+
 void reply_listed(Call& call, const ListedNames& listed) {
   call.reply.array(listed.names.size());
   for (const std::string& name : listed.names) call.reply.bulk(name);
@@ -106,9 +127,10 @@ std::string position_of_cursor(Call& call, std::uint64_t cursor) {
 }
 
 // Returns the first page that has a key.
-ListedNames first_names(Call& call, const NameSearch& search) {
-  ListedNames listed = list_names(call, search, {}, false);
-  while (listed.names.empty() && !listed.position.empty()) listed = list_names(call, search, listed.position, false);
+ListedNames first_names(Call& call, NameSearch search) {
+  search.count = 0;
+  ListedNames listed = list_names(call, search);
+  while (listed.names.empty() && !listed.position.empty()) listed = list_names(call, search, listed.position);
   return listed;
 }
 
@@ -116,7 +138,8 @@ ListedNames first_names(Call& call, const NameSearch& search) {
 
 void keys_in_transaction(Call& call) {
   if (!is_usable_pattern(call.arguments[1], call) || !may_list(call)) return;
-  reply_listed(call, list_names(call, {call.database, {call.arguments[1]}}));
+  const ListedNames listed = list_names(call, {call.database, {call.arguments[1]}});
+  if (is_certain(call, listed)) reply_listed(call, listed);
 }
 
 void scan_in_transaction(Call& call) {
@@ -124,7 +147,10 @@ void scan_in_transaction(Call& call) {
   const auto options = given ? parse_scan_options(call.arguments.subspan(2), Scanned::keys, call.reply) : std::nullopt;
   if (!given || !options || !is_usable_pattern(options->pattern, call) || !may_list(call)) return;
   const std::string after = position_of_cursor(call, *given);
-  const ListedNames listed = list_names(call, {call.database, *options}, after, call.script->read_only);
+  NameSearch search{call.database, *options};
+  if (!call.script->read_only) search.count = call.meter.scans.grant(options->count.value_or(0));
+  const ListedNames listed = list_names(call, search, after);
+  if (!is_certain(call, listed)) return;
   const std::uint64_t cursor = listed.position.empty() ? 0 : cursor_at(listed.position);
   if (cursor != 0) {
     const auto life_ms = static_cast<std::uint64_t>(std::chrono::milliseconds(cursor_life).count());

@@ -1,5 +1,6 @@
 #include "resp/session_commands/key_pages.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -24,7 +25,6 @@ KeyPages::KeyPages(Session& session, Options options)
       options_(std::move(options)),
       prefixes_(
           permitted_prefixes(session.identity.api_key(), options_.wanted, options_.database, options_.beginning)) {
-  request_.entries_max = limits::scan_entries_max;
   request_.keys_only = true;
   request_.is_for_deleting = options_.wanted == needs::removal;
   request_.read_bytes_max = options_.read_bytes_max;
@@ -32,8 +32,9 @@ KeyPages::KeyPages(Session& session, Options options)
   go_on_after(options_.position);
 }
 
-Task<Result<std::vector<KeyPages::Found>>> KeyPages::next(std::string_view pattern) {
+Task<Result<std::vector<KeyPages::Found>>> KeyPages::next(std::string_view pattern, std::size_t keys_max) {
   if (ended()) co_return std::vector<Found>();
+  request_.entries_max = std::min(keys_max, limits::scan_entries_max);
   Line::Places place(session_.shares.client()->list_pages, 1);
   co_await place.free();
   Result<ListPage> page = co_await read_page();
@@ -51,9 +52,10 @@ Task<Result<std::vector<KeyPages::Found>>> KeyPages::next(std::string_view patte
       work = 0;
     }
     if (missing_right(session_.identity.api_key(), options_.wanted, name)) continue;
-    if (!matches_key(pattern, name, entry.key.text())) continue;
-    const Shape shape = shape_of(entry.record.value.content_type);
-    found.push_back({std::move(entry.key), std::move(name), shape});
+    if (options_.type && options_.type != row_of(shape_of(entry.record.value.content_type)).name) continue;
+    const Match match = match_key(pattern, name, entry.key.text());
+    if (match == Match::unknown) co_return fail(ErrorCode::invalid_argument, std::string(unknown_match));
+    if (match == Match::yes) found.push_back({std::move(entry.key), std::move(name)});
   }
   co_return found;
 }

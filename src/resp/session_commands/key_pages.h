@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -21,6 +22,7 @@ class KeyPages {
     Needs wanted = needs::sight;
     std::string beginning = {};
     std::string position = {};
+    std::optional<std::string> type = {};  // Only keys of this type match.
     std::size_t read_bytes_max = limits::scan_bytes_max;  // See ScanRequest.
     StoreMoment* moment = nullptr;  // It must outlive the pages.
   };
@@ -29,10 +31,9 @@ class KeyPages {
   struct Found {
     Key key;
     std::string name;
-    Shape shape = Shape::string;
   };
-  // Returns the keys of the next page that match.
-  Task<Result<std::vector<Found>>> next(std::string_view pattern);
+  // Returns the keys of the next page that match. It fails as invalid_argument if the pattern cannot decide that.
+  Task<Result<std::vector<Found>>> next(std::string_view pattern, std::size_t keys_max = limits::scan_entries_max);
   // Returns how many keys the pages have had, matching or not.
   [[nodiscard]] std::size_t looked_at() const noexcept { return looked_at_; }
   [[nodiscard]] bool ended() const noexcept { return prefixes_.empty(); }

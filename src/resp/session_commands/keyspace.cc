@@ -53,6 +53,10 @@ struct Walked {
   }
 };
 
+std::string walk_error(const Error& error) {
+  return error.code == ErrorCode::invalid_argument ? note_refusal("ERR " + error.message) : store_error(error);
+}
+
 // ---- SCAN
 
 // Returns the beginning if the server does not know the cursor.
@@ -86,22 +90,21 @@ void log_first_restart() {
   log::info("SCAN began again at an unknown cursor", {{"remedy", "ask for each page within an hour of the last"}});
 }
 
-// It reads one page of the store, and more until `count` keys were looked at, or the answer would exceed one page.
-Task<Result<Walked>> scan_pages(Session& session, KeyPages& pages, const ScanOptions& options, std::size_t count) {
+// It reads one page of the store, and more until COUNT keys were looked at, or the memory budget has no more.
+Task<Result<Walked>> scan_pages(Session& session, KeyPages& pages, const ScanOptions& options) {
   const MonotonicTime begun = MonotonicClock::now();
+  const std::size_t count = options.count.value_or(0);
   Walked walked;
   for (bool goes_on = true; goes_on;) {
-    auto found = co_await pages.next(options.pattern);
+    const auto found =
+        co_await pages.next(options.pattern, std::max(count, limits::scan_entries_max) - pages.looked_at());
     if (!found) co_return fail(found.error());
-    std::erase_if(*found, [&](const auto& one) { return options.type && options.type != row_of(one.shape).name; });
-    if (walked.count > 0 && walked.count + found->size() > limits::scan_entries_max) break;
     for (const KeyPages::Found& one : *found) put_text(walked.names, one.name);
     walked.count += found->size();
-    walked.position = pages.position();
-    walked.is_complete = pages.ended();
-    goes_on = !pages.ended() && pages.looked_at() < count && walked.count < limits::scan_entries_max &&
-              !is_abandoned(session, begun);
+    goes_on = !pages.ended() && pages.looked_at() < count && walked.fits(session) && !is_abandoned(session, begun);
   }
+  walked.position = pages.position();
+  walked.is_complete = pages.ended();
   co_return walked;
 }
 
@@ -113,14 +116,12 @@ Task<void> scan(Session& session, Arguments arguments, Reply& reply) {
   if (!session.identity.may_somewhere(Right::read, "scan")) co_return reply.error(no_permission_for_key);
   const Result<std::string> after = co_await position_of(session, *given);
   if (!after) co_return reply.error(store_error(after.error()));
-  KeyPages::Options page{session.database, needs::sight, literal_beginning(options->pattern), *after};
+  KeyPages::Options page{session.database, needs::sight, literal_beginning(options->pattern), *after, options->type};
   // Programs may read only the first page, so large values do not end it.
   if (*given == 0) page.read_bytes_max = std::numeric_limits<std::size_t>::max();
   KeyPages pages(session, std::move(page));
-  // Some programs scan only once, with a large COUNT. Those that follow the cursor rely on the pages of 0.5.0.
-  const std::size_t count = *given == 0 ? options->count.value_or(0) : 0;
-  const Result<Walked> found = co_await scan_pages(session, pages, *options, count);
-  if (!found) co_return reply.error(store_error(found.error()));
+  const Result<Walked> found = co_await scan_pages(session, pages, *options);
+  if (!found) co_return reply.error(walk_error(found.error()));
   const std::uint64_t cursor = found->is_complete ? 0 : cursor_at(found->position);
   Result<void> kept;
   if (cursor != 0) kept = co_await keep_cursor(session, cursor, found->position);
@@ -179,7 +180,7 @@ Task<void> keys(Session& session, Arguments arguments, Reply& reply) {
   if (!session.identity.may_somewhere(Right::read, "keys")) co_return reply.error(no_permission_for_key);
   const Walk walk{.pattern = arguments[1], .keeps_names = true};
   const Result<Walked> walked = co_await walk_keys(session, walk);
-  if (!walked) co_return reply.error(store_error(walked.error()));
+  if (!walked) co_return reply.error(walk_error(walked.error()));
   if (!walked->is_complete) {
     co_return reply.error(note_refusal("ERR too many keys for KEYS within --memory-budget; use SCAN"));
   }

@@ -1,4 +1,4 @@
-"""A first page looks as far as COUNT says, up to 1,000 matches. All other pages are those of 0.5.0."""
+"""Every page of a scan looks as far as COUNT says, and no key is left out silently."""
 
 import hashlib
 from typing import Any
@@ -8,7 +8,7 @@ import pytest
 from support.metrics import fetch_metrics
 from support.pubsub import Sides, own_sides
 from support.resp import RespConnection
-from support.resp_checks import Connect, fill, log_lines
+from support.resp_checks import Connect, assert_error, fill
 
 WAYS = ["alone", "multi"]
 ADDING = {"SSCAN": ("SADD",), "HSCAN": ("HSET",), "ZSCAN": ("ZADD",)}
@@ -48,7 +48,7 @@ def test_one_scan_finds_all_members(either: Sides, connect_redis: Connect, key: 
         assert (cursor, sorted(found[:: 1 if scan == "SSCAN" else 2])) == (b"0", members[::1000]), way
 
 
-@pytest.mark.parametrize("options", [("MATCH", "cache:*", "COUNT", 10_000), ("COUNT", 7500)], ids=["match", "all"])
+@pytest.mark.parametrize("options", [("MATCH", "cache:*"), ("COUNT", 7990)], ids=["match", "all"])
 def test_a_script_can_unpack_each_page_of_keys(connect_redis: Connect, options: tuple[object, ...]) -> None:
     script = """
         local cursor, deleted = '0', 0
@@ -76,44 +76,51 @@ def test_a_script_can_pass_several_arguments_for_each_key(own_pair: Sides, conne
         return added"""
     redis = connect_redis(own_pair.sending)
     fill(redis, [f"{key}:{number}" for number in range(9000)])
-    for count in 3500, 1_000_000:
-        assert redis.pipeline([("EVAL", script, 1, key, count), ("DEL", key)]) == [9000, 1]
+    assert redis("EVAL", script, 1, key, 3500) == 9000
 
 
-@pytest.mark.parametrize(("pattern", "endings"), [("*", b"0123456789"), ("*[0-3]", b"0123")])
-def test_no_page_is_longer_than_in_0_5_0(
-    own_pair: Sides, connect_redis: Connect, key: str, pattern: str, endings: bytes
-) -> None:
+@pytest.mark.parametrize("way", ["alone", "EVAL"])
+def test_one_scan_returns_all_keys(either: Sides, connect_redis: Connect, key: str, way: str) -> None:
+    redis = connect_redis(either.sending)
+    names = [f"{key}:{number:05}".encode() for number in range(5000)]
+    fill(redis, names)
+    cursor, found = ask(redis, way, "SCAN", 0, "MATCH", f"{key}:*", "COUNT", 1_000_000)
+    assert (cursor, sorted(found)) == (b"0", names)
+
+
+@pytest.mark.parametrize("way", ["alone", "EVAL"])
+def test_count_holds_on_every_page(own_pair: Sides, connect_redis: Connect, key: str, way: str) -> None:
     redis = connect_redis(own_pair.sending)
     names = [f"{key}:{number:05}".encode() for number in range(30_000)]
-    fill(redis, names[:5000])
+    fill(redis, names[:6000])
     add(redis, "SSCAN", key, names)
-    for scan, stored, most in (("SCAN",), names[:5000], 1000), (("SSCAN", key), names, 10_005):
+    for scan, stored, count in (("SCAN",), names[:6000], 2500), (("SSCAN", key), names, 12_000):
         cursor, pages = 0, []
         while cursor != b"0":
-            cursor, page = redis(*scan, cursor, "MATCH", f"{key}:{pattern}", "COUNT", 1_000_000)
+            cursor, page = ask(redis, way, *scan, cursor, "MATCH", f"{key}:*", "COUNT", count)
             pages.append(page)
-        assert max(map(len, pages)) <= most and max(map(len, pages[1:])) <= most * (len(endings) + 1) / 10, scan
-        assert sorted(name for page in pages for name in page) == [name for name in stored if name[-1] in endings]
+        assert len(pages) == 3 and all(count <= len(page) < count + 20 for page in pages[:2]), scan
+        assert sorted(name for page in pages for name in page) == stored
 
 
-def test_later_pages_end_at_large_values(own_pair: Sides, connect_redis: Connect, key: str) -> None:
+def test_large_values_end_a_later_page_only_after_count(own_pair: Sides, connect_redis: Connect, key: str) -> None:
     redis = connect_redis(own_pair.sending)
     fill(redis, [f"{key}:a:{number}" for number in range(1000)])
     assert [redis("SET", f"{key}:b:{number}", bytes(300_000)) for number in range(40)] == ["OK"] * 40
-    cursor, _ = redis("SCAN", 0, "MATCH", f"{key}:*", "COUNT", 1000)
-    found = redis("SCAN", cursor, "MATCH", f"{key}:*", "COUNT", 1000)[1]
+    cursor, _ = redis("SCAN", 0, "MATCH", f"{key}:*")
+    assert len(redis("SCAN", cursor, "MATCH", f"{key}:*", "COUNT", 1000)[1]) == 40
+    found = redis("SCAN", cursor, "MATCH", f"{key}:*")[1]
     assert len(found) < 20 if own_pair.is_one else len(found) == 40, "a SQL store lists keys without their values"
 
 
-def test_a_script_gets_the_pages_of_0_5_0(own_pair: Sides, connect_redis: Connect, key: str) -> None:
-    redis = connect_redis(own_pair.sending)
-    names = [f"{key}:{number:05}".encode() for number in range(12_000)]
-    fill(redis, names)
-    add(redis, "SSCAN", key, names)
-    assert len(ask(redis, "EVAL", "SCAN", 0, "MATCH", f"{key}:*", "COUNT", 1_000_000)[1]) == 1000
-    assert 10_000 <= len(ask(redis, "EVAL", "SSCAN", key, 0, "COUNT", 1_000_000)[1]) < 10_010
-    assert len(ask(redis, "EVAL", "SSCAN", key, 0)[1]) < 20
+@pytest.mark.parametrize("count", [3, 512])
+def test_a_small_set_of_integers_is_in_numeric_order(either: Sides, connect_redis: Connect, key: str, count) -> None:
+    redis = connect_redis(either.sending)
+    members = [b"%d" % number for number in (-(2**63), -10, -9, *range(0, 3 * count, 3))][: count - 1] + [b"%d" % 2**62]
+    assert redis("SADD", key, *reversed(members)) == count
+    for read in ("SMEMBERS", key), ("SUNION", key), ("SINTER", key, key), ("SDIFF", key), ("SRANDMEMBER", key, count):
+        assert redis(*read) == ask(redis, "EVAL", *read) == members, read
+    assert redis.pipeline([("SSCAN", key, 0), ("SPOP", key, count)]) == [[b"0", members], members]
 
 
 @pytest.mark.slow
@@ -142,14 +149,14 @@ def test_a_page_that_fits_is_not_shortened(connect_redis: Connect) -> None:
 
 @pytest.mark.parametrize("scan", ADDING)
 def test_a_script_can_unpack_each_page_of_members(own_pair: Sides, connect_redis: Connect, key: str, scan: str) -> None:
-    """A pattern leaves few enough of 10,000 members, but too many of all."""
+    """A pattern leaves few enough of 10,000 members."""
     script = "local page = redis.call(unpack(ARGV)) return {page[1], {unpack(page[2])}}"
     redis = connect_redis(own_pair.sending)
     members = [b"%05d" % number for number in range(30_000)]
     add(redis, scan, key, members)
     cursor, found = 0, []
     while cursor != b"0":
-        answer = redis("EVAL", script, 0, scan, key, cursor, "MATCH", "*[012]", "COUNT", 1_000_000)
+        answer = redis("EVAL", script, 0, scan, key, cursor, "MATCH", "*[012]", "COUNT", 10_000)
         assert isinstance(answer, list), answer
         cursor = answer[0]
         found += answer[1][:: 1 if scan == "SSCAN" else 2]
@@ -183,7 +190,7 @@ def test_a_count_beyond_the_budget_gives_shorter_pages(connect_redis: Connect, s
         for at in range(0, len(names), 1000):
             part = names[at : at + 1000]
             fill(redis, part) if scan == "SCAN" else add(redis, scan, "set", part)
-        for way in ["alone"] if scan == "SCAN" else WAYS:
+        for way in ["alone", "EVAL"] if scan == "SCAN" else WAYS:
             cursor, pages = 0, []
             while cursor != b"0":
                 cursor, page = ask(redis, way, scan, *["set"] * (scan != "SCAN"), cursor, "COUNT", 2**62)
@@ -192,19 +199,20 @@ def test_a_count_beyond_the_budget_gives_shorter_pages(connect_redis: Connect, s
             assert sorted(name for page in pages for name in page) == names, way
 
 
-@pytest.mark.parametrize("way", ["alone", "EVAL"])
-def test_a_pattern_that_a_long_name_may_match_is_reported(connect_redis: Connect, way: str) -> None:
+@pytest.mark.parametrize("way", [*WAYS, "EVAL"])
+def test_a_pattern_that_a_long_name_may_match_is_an_error(connect_redis: Connect, way: str) -> None:
     name = b"cache:" + b"x" * 1208 + b":user:7"
     short_form = name[:940] + b"#" + hashlib.sha256(name).hexdigest().encode()
     with own_sides() as sides:
         server, redis = sides.sending, connect_redis(sides.sending)
         fill(redis, [name])
-        for pattern in ("*", "cache:*", "*xx*", short_form):
+        for pattern in ("*", "cache:*", "*xx*", "[bc]?che:**", short_form):
             assert ask(redis, way, "KEYS", pattern) == [short_form]
-        for pattern in ("other:*:user:7", "cache"):
+        for pattern in ("other:*:user:7", "cache", "cache:?", "?ther:*:7", "cache:[^x]*:7"):
             assert ask(redis, way, "KEYS", pattern) == []
+        assert ask(redis, way, "SCAN", 0, "MATCH", "*:7", "TYPE", "hash") == [b"0", []]
         assert fetch_metrics(server.address).total("armazem_limit_refusals_total") == 0
-        assert ask(redis, way, "KEYS", "cache:*:user:7") == []
+        for pattern in ("cache:*:user:7", "*user*", "*x", "*x[x*", name[:1000] + b"*"):
+            assert_error(ask(redis, way, "KEYS", pattern), "ERR the pattern cannot be matched")
+            assert_error(ask(redis, way, "SCAN", 0, "MATCH", pattern), "ERR the pattern cannot be matched")
         assert fetch_metrics(server.address).total("armazem_limit_refusals_total") > 0
-        server.stop()
-        assert [line for line in log_lines(server) if "may be missing" in line.get("error", "")]
