@@ -120,3 +120,28 @@ def test_flushall_frees_a_store_that_is_full_of_tiny_values(small, disk, connect
     assert redis("FLUSHALL") == "OK"
     until(lambda: shutil.disk_usage(disk.seen).used < 30 * MiB, 60, "the space returns", every=0.2)
     until_it_takes_writes(redis)
+
+
+@pytest.mark.slow
+def test_receipts_keep_a_store_full_for_only_a_minute(small, disk, connect_redis, make_client):
+    client = make_client(small)
+    assert client.put("read", os.urandom(60_000)).status == 201
+    operations = [{"op": "get", "key": "read"}, {"op": "add", "key": "count", "amount": 1}]
+
+    def add(number):
+        headers = {"Content-Type": "application/json", "Idempotency-Key": str(number)}
+        return client.request(
+            "POST", "/batch", headers, json.dumps({"atomic": True, "operations": operations}).encode()
+        )
+
+    assert {add(number).status for number in range(200)} == {200}
+    small.stop()
+    (disk.seen / "ballast").write_bytes(bytes(shutil.disk_usage(disk.seen).free - 46 * MiB))
+    client = make_client(small.start())
+    until(lambda: "kept for only a minute" in small.log(), 30, "the store looks at its receipts")
+    assert (add(0).status, connect_redis(small)("GET", "count")) == (200, b"200"), "a young receipt stays"
+    assert_error(connect_redis(small)("SET", "key", 1), "TRYAGAIN")
+    small.stop()
+    small.args += ["--test-clock-offset", "2m"]
+    redis = connect_redis(small.start())
+    until(lambda: redis("SET", "key", 1) == "OK", 60, "the store takes writes", every=0.2)

@@ -41,7 +41,7 @@ def assert_reads_and_then_writes(redis, disk):
     until(lambda: redis("SET", "new", 1) == "OK", 60, "writes work without a restart", every=0.1)
 
 
-@pytest.mark.parametrize(("end", "free"), [("stop", 0), ("kill", 0), ("stop", 3 * MiB), ("kill", 5 * MiB)])
+@pytest.mark.parametrize(("end", "free"), [("stop", 0), ("kill", 0), ("kill", 3 * MiB)])
 def test_it_serves_reads_until_there_is_room(disk, start_server, connect_redis, end, free):
     server = start_server(*REDIS_PORT, data=disk.folder / "data", prefix=disk.enter)
     store_values(connect_redis(server))

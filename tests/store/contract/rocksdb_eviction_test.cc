@@ -1,4 +1,4 @@
-// When room is short, the oldest tombstones go. On a full disk, so do the server's expendable records after a minute.
+// When room is short, the oldest tombstones go. With room, nothing goes early.
 #include <random>
 #include <string>
 #include <vector>
@@ -75,29 +75,7 @@ TEST_F(RocksdbEviction, TheOldestTombstonesGoFirstAndOnlyWhenRoomIsShort) {
   EXPECT_EQ(verdict_of_import(samples_.back()), Verdict::superseded);
 }
 
-TEST_F(RocksdbEviction, ReceiptsKeepAStoreFullForOnlyAMinute) {
-  std::uint64_t op = 0;
-  write_thousands(100, [&op](std::uint64_t ms) {
-    ++op;
-    Mutation write = put("key " + std::to_string(op % 1'000), "v", ms, op);
-    write.keeps_receipt = true;
-    return write;
-  });
-  disk_.fill_until(reserve_bytes - (std::uint64_t{2} << 20));
-  time_.set_wall_ms(epoch_ms + 59'000);
-  sweep();
-  ASSERT_FALSE(health(*store_).ok);
-  EXPECT_TRUE(has_receipt(samples_.front()));
-
-  time_.set_wall_ms(epoch_ms + 61'000);
-  EXPECT_TRUE(eventually([this] {
-    sweep();
-    return health(*store_).ok && !has_receipt(samples_.front());
-  }));
-  EXPECT_EQ(bytes(*store_, "key 1"), "v");
-}
-
-TEST_F(RocksdbEviction, WithRoomTheyStay) {
+TEST_F(RocksdbEviction, WithRoomReceiptsStay) {
   std::uint64_t op = 0;
   write_thousands(100, [&op](std::uint64_t ms) {
     ++op;
