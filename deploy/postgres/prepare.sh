@@ -1,8 +1,9 @@
 #!/bin/sh
-# The steps before and after the start of Patroni in containers. Both can run again.
+# The steps before and after the start of Patroni in containers. They can run again.
 #   prepare.sh etcd    makes etcd require a password, because settings in etcd can make Patroni run commands,
 #                      and compacts it
 #   prepare.sh roles   waits for a synchronous standby, then creates missing roles and the missing database
+#   prepare.sh dump    writes a backup to standard output
 set -eu
 
 # wait_for WHAT COMMAND…
@@ -13,6 +14,11 @@ wait_for() {
   exit 1
 }
 
+log_in() {
+  PGPASSWORD=$(cat /etc/armazem/password)
+  export PGPASSWORD PGUSER=operator PGDATABASE=postgres PGTARGETSESSIONATTRS=read-write PGCONNECT_TIMEOUT=5
+}
+
 has_standby() { [ "$(psql -XAtc "SELECT count(*) > 0 FROM pg_stat_replication WHERE sync_state = 'sync'")" = t ]; }
 
 # An earlier version may have filled etcd's quota, and Patroni cannot start then. A node that fails here must not keep
@@ -20,22 +26,24 @@ has_standby() { [ "$(psql -XAtc "SELECT count(*) > 0 FROM pg_stat_replication WH
 keep_etcd_small() {
   for address in $(echo "$ETCDCTL_ENDPOINTS" | tr , ' '); do
     PYTHONPATH=/etc/armazem python3 -B -c 'import sys; from guard import calls, etcd_upkeep
-etcd_upkeep.keep_up(calls.Etcd(sys.argv[1], sys.stdin.read()))' "$address" </run/secrets/etcd ||
+etcd_upkeep.keep_up(calls.Etcd(sys.argv[1], sys.stdin.read()))' "$address" </etc/armazem/password ||
       echo "etcd at $address was not compacted." >&2
   done
 }
 
 case $1 in
   etcd)
-    ETCDCTL_USER="root:$(cat /run/secrets/etcd)"
+    ETCDCTL_USER="root:$(cat /etc/armazem/password)"
     export ETCDCTL_USER
     wait_for etcd etcdctl user list
-    etcdctl user get root >/dev/null 2>&1 || { cat /run/secrets/etcd; echo; } | etcdctl user add root --interactive=false
+    etcdctl user get root >/dev/null 2>&1 || { cat /etc/armazem/password; echo; } | etcdctl user add root --interactive=false
     etcdctl auth enable
     keep_etcd_small ;;
+  dump)
+    log_in
+    exec pg_dump --format=custom armazem ;;
   roles)
-    PGPASSWORD=$(cat /run/secrets/postgres-operator)
-    export PGPASSWORD PGUSER=operator PGDATABASE=postgres PGTARGETSESSIONATTRS=read-write PGCONNECT_TIMEOUT=5
+    log_in
     wait_for "a synchronous standby" has_standby
     wait_for "the roles" timeout 30 psql -X -q -v ON_ERROR_STOP=1 -f /etc/armazem/roles.sql ;;
 esac

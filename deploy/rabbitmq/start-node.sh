@@ -69,7 +69,14 @@ if [ ! -e "$HOME/.erlang.cookie" ]; then
   install -m 400 "$config/erlang.cookie" "$HOME/.erlang.cookie"
 fi
 
-if [ -n "$peers" ] && { [ -e "$joining" ] || [ -z "$(ls -A "$base/$node" 2>/dev/null)" ]; }; then
+has_no_data() { [ -z "$(ls -A "$base/$node" 2>/dev/null)" ]; }
+
+# Compose starts all nodes together. If others join RabbitMQ 3.10 while it boots, it may never enable quorum queues.
+if [ -z "$peers" ] && [ -n "${FOUNDER:-}" ] && has_no_data; then
+  until bash -c ": </dev/tcp/$FOUNDER/5672" 2>/dev/null; do sleep 1; done
+fi
+
+if [ -n "$peers" ] && { [ -e "$joining" ] || has_no_data; }; then
   echo "$node has no data. It joins $peers as a new node."
   mkdir -p "$base"
   touch "$joining"

@@ -2,7 +2,7 @@
 # form-cluster.sh ADDRESS…: forms a Redis Cluster of six nodes, or waits until the existing one is complete. You can run
 # it again. A cluster that stays incomplete is rebuilt, because it holds only copies.
 set -eu
-REDISCLI_AUTH=$(cat /run/secrets/redis-operator)
+REDISCLI_AUTH=$(cat "${PASSWORD_FILE:-/run/secrets/redis-operator}")
 export REDISCLI_AUTH
 call() { address=$1; shift; redis-cli -h "$address" --user operator --no-auth-warning "$@"; }
 

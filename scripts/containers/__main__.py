@@ -265,18 +265,6 @@ def bring_up(deployment, composer, parts, arguments, notify=lambda part, state: 
     raise diagnosis.StartFailed("\n".join(lines) if found.containers else f"Compose failed. {lines[1]}", found.containers)
 
 
-def start_before_the_others(deployment, composer):
-    """Two services of a first start:
-    - One broker creates the cluster. If others join RabbitMQ 3.10 while it boots, it may never enable quorum queues.
-    - HAProxy does not start without CockroachDB's certificate, and 'depends_on' cannot name a service of a profile."""
-    services = [] if deployment.broker_disks().with_data() else [RABBITMQ[0]]
-    if deployment.choices.store == "cockroach" and not (deployment.data / "cockroach/ca/ca.crt").exists():
-        services.append("cockroach-certificates")
-    if services:
-        print(f"  starting {' and '.join(services)} first …", flush=True)
-        bring_up(deployment, composer, services, services)
-
-
 def check_brokers(deployment, containers):
     disks = deployment.broker_disks()
     disks.require_majority(f"./stop.sh --docker --data {shlex.quote(str(deployment.data))}")
@@ -285,10 +273,9 @@ def check_brokers(deployment, containers):
 
 
 def start_all(deployment, composer):
-    wanted, choices = rows(deployment), deployment.choices
+    wanted = rows(deployment)
     with Progress(wanted) as progress:
-        bring_up(deployment, composer, [part for parts in wanted.values() for part in parts],
-                 ["--scale", f"api={choices.apis}", "--scale", f"worker={choices.workers}"], progress)
+        bring_up(deployment, composer, [part for parts in wanted.values() for part in parts], [], progress)
 
 
 def check(deployment, composer):
@@ -361,7 +348,6 @@ def restore(deployment, composer, file, past=None):
     """Starts only what it needs, because the data that is replaced may keep the other parts from starting."""
     services = [*STORES[deployment.choices.store], "haproxy"]
     if past:
-        start_before_the_others(deployment, composer)
         services += RABBITMQ
     bring_up(deployment, composer, services, services)
     backup.restore(deployment, composer, file, past)
@@ -430,10 +416,9 @@ def start_checked(deployment, before, composer, options, past):
         build_server_image(deployment, options.image)
         outdated.note(deployment, composer.containers())
         render.render(deployment)
-        write_private(deployment.data / "compose.env", "".join(f"{name}={value}\n" for name, value in sorted(deployment.variables().items())))
+        write_private(deployment.data / "compose.env", "".join(f"{name}={shlex.quote(value)}\n" for name, value in sorted(deployment.variables().items())))
         if dump:
             restore(deployment, composer, dump, past)
-        start_before_the_others(deployment, composer)
         start_all(deployment, composer)
         render.render_brokers(deployment)
         check(deployment, composer)

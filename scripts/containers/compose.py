@@ -1,4 +1,4 @@
-"""Calls Docker and its plugin Compose, version 2 or later."""
+"""Calls Docker and its plugin Compose, version 2.24.4 or later."""
 import json
 import os
 import re
@@ -35,7 +35,7 @@ def engine():
 
 def program():
     if subprocess.run(["docker", "compose", "version"], capture_output=True, timeout=30).returncode:
-        raise Unusable("Docker Compose is not installed in version 2 or later; see https://docs.docker.com/compose/install/, "
+        raise Unusable("Docker Compose is not installed in version 2.24.4 or later; see https://docs.docker.com/compose/install/, "
                        "or on Debian 13 run 'apt install docker-compose'.")
     return ["docker", "compose"]
 
@@ -74,9 +74,13 @@ class Compose:
             raise RuntimeError(f"{' '.join([*self.program, *arguments])} failed with exit code {done.returncode}\n{said}".rstrip())
         return done
 
+    def definitions(self):
+        """{service: the hash of its definition}, as Compose writes it into a label of each new container."""
+        return dict(line.split() for line in self.run("config", "--hash", "*", quiet=True).stdout.splitlines())
+
     def containers(self):
-        """[{'service', 'name', 'id', 'state', 'health', 'exit', 'restarts', 'started', 'ports'}, …], including ended containers.
-        Raises copies.RunsElsewhere if they are those of another folder."""
+        """[{'service', 'name', 'id', 'state', 'health', 'exit', 'restarts', 'started', 'ports', 'definition', 'image'}, …],
+        including ended containers. Raises copies.RunsElsewhere if they are those of another folder."""
         mine = f"label=com.docker.compose.project={self.variables['COMPOSE_PROJECT_NAME']}"
         identifiers = subprocess.run(["docker", "ps", "-aq", "--filter", mine], capture_output=True, text=True, timeout=60, check=True).stdout.split()
         if not identifiers:
@@ -88,6 +92,7 @@ class Compose:
         return [{"service": one["Config"]["Labels"]["com.docker.compose.service"], "name": one["Name"].lstrip("/"), "id": one["Id"],
                  "state": one["State"]["Status"], "health": one["State"].get("Health", {}).get("Status"),
                  "exit": one["State"]["ExitCode"], "restarts": one["RestartCount"], "started": one["State"]["StartedAt"],
+                 "definition": one["Config"]["Labels"].get("com.docker.compose.config-hash"), "image": one["Image"],
                  "ports": [int(binding["HostPort"]) for bindings in (one["HostConfig"]["PortBindings"] or {}).values() for binding in bindings]}
                 for one in found]
 

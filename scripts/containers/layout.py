@@ -5,11 +5,12 @@
     secrets/NAME        one password a file, random, mode 0600
     config/SERVICE/     what Compose mounts into the service
     SERVICE/            its data
-    compose.env         the variables of deploy/compose.yaml, for calling Compose by hand
+    compose.env         the variables of compose.yaml, for calling Compose by hand
 """
 import ipaddress
 import json
 import os
+import re
 import shutil
 import subprocess
 from dataclasses import asdict, dataclass, field
@@ -30,7 +31,8 @@ PATRONI = [f"postgres-{number}" for number in range(1, 4)]
 STORES = {"postgres": ["postgres", "postgres-roles"],
           "patroni": [*ETCD, "etcd-password", *PATRONI, "patroni-roles"],
           "cockroach": ["cockroach-certificates", "cockroach-cluster", *COCKROACH]}
-ONE_SHOTS = ("migrate", "redis-cluster", "postgres-roles", "etcd-password", "patroni-roles", "cockroach-certificates", "cockroach-cluster")
+ONE_SHOTS = ("setup", "setup-brokers", "migrate", "redis-cluster",
+             "postgres-roles", "etcd-password", "patroni-roles", "cockroach-certificates", "cockroach-cluster")
 
 # If root starts the system, its containers run as this user. Otherwise they run as the user who starts it.
 CONTAINER_ID = 10001
@@ -106,7 +108,7 @@ class Deployment(DataDirectory):
     @property
     def project(self):
         """Compose's project name: one per directory, so several systems can run on one machine."""
-        return "armazem" if self.data == default_data().absolute() else f"armazem-{self.data.name}".lower()
+        return "armazem" if self.data == default_data().absolute() else re.sub(r"[^a-z0-9_-]", "-", f"armazem-{self.data.name}".lower())
 
     def address(self, number):
         return f"{self.choices.net}.{number}"
@@ -129,22 +131,24 @@ class Deployment(DataDirectory):
     def variables(self):
         choices = self.choices
         user, group = self.user()
-        files, optional = [ROOT / "deploy/compose.yaml"], {}
+        additions, optional = [choices.store] * (choices.store != "patroni") + ["folder"], {}
         if choices.redis_port:
-            files.append(ROOT / "deploy/compose.redis-port.yaml")
+            additions.append("redis-port")
             optional["REDIS_PROTOCOL_PORT"] = str(choices.redis_port)
         archive = choices.values.get(archive_options.ARCHIVE, "")
         if archive.startswith("s3://"):
-            files.append(ROOT / "deploy/compose.archive-bucket.yaml")
+            additions.append("archive-bucket")
         elif archive_options.is_set(choices.values):
-            files.append(ROOT / "deploy/compose.archive-directory.yaml")
+            additions.append("archive-directory")
             optional["ARCHIVE_DIRECTORY"] = archive
+        files = [ROOT / "compose.yaml", *(ROOT / f"deploy/compose/{name}.yaml" for name in additions)]
         return {
             **self.images(), "ARMAZEM_IMAGE": f"{self.project}-server", "PATRONI_IMAGE": f"{self.project}-patroni",
-            "ARMAZEM_USER": f"{user}:{group}", "ARMAZEM_DATA": str(self.data),
+            "ARMAZEM_USER": f"{user}:{group}", "ARMAZEM_DATA": str(self.data), "DATA_PREFIX": f"{self.data}/",
+            "CONFIG_PREFIX": f"{self.data}/config/", "COCKROACH_PREFIX": f"{self.data}/cockroach/",
             "ARMAZEM_NET": choices.net, "ARMAZEM_PORT": str(choices.port), "RABBITMQ_CONSOLE_PORT": str(choices.rabbitmq_console),
-            "COCKROACH_CONSOLE_PORT": str(choices.cockroach_console), "RABBITMQ_ERL_ARGS": "+S 1:1",
-            "COMPOSE_PROFILES": choices.store, "COMPOSE_PROJECT_NAME": self.project, "COMPOSE_FILE": os.pathsep.join(map(str, files)),
+            "COCKROACH_CONSOLE_PORT": str(choices.cockroach_console), "APIS": str(choices.apis), "WORKERS": str(choices.workers),
+            "COMPOSE_PROJECT_NAME": self.project, "COMPOSE_FILE": os.pathsep.join(map(str, files)),
             "FRONT_ADDRESS": bracketed(self.front.listen), **optional,
         }
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 GIB = 2**30
-# deploy/compose.yaml gives some services two CPUs, and Docker refuses a limit above the number that it has.
+# compose.yaml gives some services two CPUs, and Docker refuses a limit above the number that it has.
 CPUS_MIN = 2
 # docs/cluster/containers.md explains these figures.
 MEMORY_GIB_MIN = {"postgres": 3, "patroni": 3, "cockroach": 6}

@@ -16,6 +16,7 @@ from cluster.configuration import Differences
 from cluster.rabbitmq import RabbitMQ
 from cluster.settings import write_private
 from containers import render
+from containers.compose import Compose
 from containers.diagnosis import Container
 from containers.layout import ONE_SHOTS, Deployment
 
@@ -37,7 +38,7 @@ class Draft(Deployment):
 
 
 def of_files(deployment: Deployment) -> Differences:
-    """Compares the files on disk, for each service and for Compose."""
+    """Compares the files on disk, for each service."""
     with tempfile.TemporaryDirectory() as folder:
         draft = Draft(deployment, Path(folder))
         render.render(draft)
@@ -50,8 +51,7 @@ def of_files(deployment: Deployment) -> Differences:
                 if file.is_file() and file.name not in NOT_COMPARED
             }
 
-        names = *deployment.services(), "compose"
-        return {name: configuration.differing(wanted(name), RabbitMQ.incidental) for name in names}
+        return {name: configuration.differing(wanted(name), RabbitMQ.incidental) for name in deployment.services()}
 
 
 def run_of(container: Container) -> str:
@@ -77,8 +77,11 @@ def note(deployment: Deployment, containers: list[Container]) -> None:
 
 def risks(deployment: Deployment, containers: list[Container]) -> list[redundancy.Risk]:
     def compare() -> Differences:
-        files = of_files(deployment)
-        runs = of_runs(deployment, containers, files) | {"compose": files["compose"]}
+        runs = of_runs(deployment, containers, of_files(deployment))
+        definitions = Compose(deployment.variables()).definitions()
+        for one in containers:
+            if run_of(one) in runs and one["definition"] != definitions.get(one["service"]):
+                runs[run_of(one)].append("compose.yaml")
         return {run.partition(" ")[0]: what for run, what in sorted(runs.items()) if what}
 
     options = f"--docker --data {shlex.quote(str(deployment.data))}"

@@ -20,7 +20,7 @@ EVERYWHERE = "0.0.0.0"
 # For the console. Docker's resolver knows the addresses of all processes.
 PEERS = "http://api:8000,http://worker:8000"
 AMQP_PORT, SQL_PORT, PATRONI_PORT, STATS_PORT = 5672, 5432, 8008, 8404
-# Of the APIs and of HAProxy, as in compose.redis-port.yaml.
+# Of the APIs and of HAProxy, as in compose.yaml.
 REDIS_PROTOCOL_PORT = 6379
 # Of Armazém and NGINX: as many as 'cpus' in compose.yaml. That limit hides no cores, and each thread costs memory and
 # a connection to the store.
@@ -33,7 +33,7 @@ DRAIN, API_KEEPALIVE = "6s", "    keepalive_timeout 2s;\n    keepalive_time 10s;
 PRIVATE_NETWORKS = "\n".join(f"      allow {net};" for net in ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16"))
 PEM, KEYS = "front.pem", "keys.jsonl"  # in a service's folder /etc/armazem
 GUARD = ROOT / "scripts/cluster/guard"
-ARCHIVE_MOUNT = "/archive"  # It is that of compose.archive-directory.yaml.
+ARCHIVE_MOUNT = "/archive"  # It is that of deploy/compose/archive-directory.yaml.
 LOCKS = "postgres-locks"  # see guard/ended_container.py
 # With TLS, NGINX's health check still needs plain HTTP. No other container reaches this address.
 PLAIN_HEALTH = """  server {
@@ -56,11 +56,9 @@ def render(deployment):
         _redis(deployment, name)
     _brokers(deployment)
     {"postgres": _postgres, "patroni": _patroni, "cockroach": _cockroach}[deployment.choices.store](deployment)
-    for name in "postgres-operator", "etcd":
-        deployment.secret(name)  # Compose requires the files of all secrets
-    # With these copies, the status can tell that the containers were made from other files.
-    for name in "compose.yaml", "compose.redis-port.yaml":
-        write_private(_config(deployment, "compose") / name, (ROOT / "deploy" / name).read_bytes())
+    _step(deployment, "redis-cluster", "redis/form-cluster.sh", "redis-operator")
+    for service in "nginx", "haproxy", *RABBITMQ:
+        _copy(deployment, service, "health.sh")
     _own(deployment)
 
 
@@ -72,6 +70,17 @@ def render_brokers(deployment):
 
 def _config(deployment, service):
     return deployment.directory(f"config/{service}")
+
+
+def _copy(deployment, service, script):
+    """A container mounts nothing of the checkout, which its user may be unable to read."""
+    write_private(_config(deployment, service) / Path(script).name, (ROOT / "deploy" / script).read_bytes())
+
+
+def _step(deployment, service, script, secret):
+    """Gives a one-shot its script and its password."""
+    _copy(deployment, service, script)
+    write_private(_config(deployment, service) / "password", deployment.secret(secret))
 
 
 def _redis_addresses(deployment):
@@ -118,6 +127,8 @@ def _armazem(deployment):
     own = dict(common, drain=DRAIN, peers=PEERS, trusted_proxies=f"{deployment.choices.net}.0/25,{balancer(deployment)}")
     if deployment.choices.store == "cockroach":
         own["value_max"] = "1MiB"  # CockroachDB advises no more.
+    if deployment.choices.redis_port:
+        own["redis_port"] = REDIS_PROTOCOL_PORT
     own |= _failover_settings(deployment)
     values, share = deployment.choices.values, operator_settings.share
     write_config(_config(deployment, "api") / "armazem.toml", **(own | share(values, operator_settings.OF_APIS) | _keys(deployment)))
@@ -240,6 +251,7 @@ def _postgres(deployment):
     templates.render("postgres/postgresql.conf.in", config / "postgresql.conf", LISTEN="*", PORT=5432,
                      SHARED_BUFFERS=SHARED_BUFFERS)
     templates.render("postgres/roles.sql.in", config / "roles.sql", PASSWORD=deployment.secret("postgres-armazem"))
+    write_private(config / "password", deployment.secret("postgres-operator"))
 
 
 def write_passwd(deployment, folder):
@@ -263,12 +275,17 @@ def _patroni(deployment):
     common = _config(deployment, "postgres")
     templates.render("postgres/roles.sql.in", common / "roles.sql", PASSWORD=deployment.secret("postgres-armazem"))
     write_passwd(deployment, common)
+    _step(deployment, "postgres", "postgres/prepare.sh", "postgres-operator")
+    _step(deployment, "etcd-password", "postgres/prepare.sh", "etcd")
+    write_guard(_config(deployment, "etcd-password"))
+    _copy(deployment, "etcd", "health.sh")
     for name in (*ETCD, LOCKS):
         deployment.directory(name)
     for at, name in enumerate(PATRONI):
         config = _config(deployment, name)
         write_private(config / "patroni_node.py", patroni.NODE_PROGRAM.read_text("utf-8"))
-        write_private(config / "start-node.sh", (ROOT / "deploy/postgres/start-node.sh").read_bytes())
+        for script in "postgres/start-node.sh", "health.sh":
+            _copy(deployment, name, script)
         write_guard(config)
         write_private(config / SETTINGS_FILE, archive_options.text_of(archive_in_container(deployment)), deployment.user())
         templates.render("postgres/postgresql.conf.in", deployment.directory(name) / "postgresql.conf", LISTEN="*", PORT=SQL_PORT,
@@ -283,6 +300,8 @@ def _cockroach(deployment):
     for name in ("cockroach/certs", *COCKROACH):
         deployment.directory(name)
     write_private(_config(deployment, "cockroach") / "roles.sql", roles(deployment))
+    for script in "certificates.sh", "initialise.sh":
+        _copy(deployment, "cockroach", f"cockroach/{script}")
 
 
 def _own(deployment):

@@ -137,7 +137,7 @@ def test_a_start_adds_new_settings_and_clears_a_full_etcd(stack):
         "web.urlopen('http://127.0.0.1:2379/v3/maintenance/alarm', body, timeout=60)"
     )
     assert stack.inside("etcd-1", "python3", "-c", raise_alarm) == (0, "")
-    assert stack.inside("etcd-1", "health.sh", "2379", "/health")[0] != 0
+    assert stack.inside("etcd-1", "bash", "/etc/armazem/health.sh", "2379", "/health")[0] != 0
 
     stack.start()
     assert "alarms" not in ask(stack, "node.own_etcd.ask('maintenance/alarm', {'action': 'GET'})")

@@ -39,7 +39,7 @@ def part_of(stack, service):
 
 def primary_of(stack):
     """The PostgreSQL node that takes writes, or None."""
-    return next((name for name in PATRONI if stack.running(name) and stack.inside(name, "health.sh", "8008", "/primary")[0] == 0), None)
+    return next((name for name in PATRONI if stack.running(name) and stack.inside(name, "bash", "/etc/armazem/health.sh", "8008", "/primary")[0] == 0), None)
 
 
 def judge(stack, load, what, since, until_then):
@@ -109,7 +109,7 @@ def test_no_write_fails_while_the_primary_is_replaced(stack):
     if stack.store != "patroni":
         pytest.skip("not run: CockroachDB has no primary")
     before = until(lambda: primary_of(stack), 120, "a primary", every=0.5)
-    until(lambda: any(stack.inside(name, "health.sh", "8008", "/synchronous")[0] == 0 for name in PATRONI), 120,
+    until(lambda: any(stack.inside(name, "bash", "/etc/armazem/health.sh", "8008", "/synchronous")[0] == 0 for name in PATRONI), 120,
           "a synchronous standby", every=0.5)
     released = stack.logged(PATRONI, f"the container of {before} has ended; gave up its lease")
     with clients(stack, "failover") as load:

@@ -22,6 +22,7 @@ def test_the_conditions(
     nginx = {"service": "nginx", "name": "nginx", "state": "running", "health": None, "started": "now"}
     monkeypatch.setattr(status, "Compose", lambda _: SimpleNamespace(containers=lambda: [nginx]))
     monkeypatch.setattr(status, "ask_doctor", lambda _: [])
+    monkeypatch.setattr(status.outdated, "risks", lambda *_: [])
     for command in welcome, status.print_status:
         command(deployment)
         said = capsys.readouterr().out

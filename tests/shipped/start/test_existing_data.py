@@ -153,7 +153,6 @@ def test_an_empty_container_joins_the_others(founded, lost):
     assert len(list(founded.data.glob("*/mnesia/*/force_load"))) == 1
     render.render(founded)
     assert peers(founded, lost) == wanted
-    containers.start_before_the_others(founded, composer=None)
 
 
 @pytest.mark.parametrize("kept", RABBITMQ)
@@ -170,7 +169,7 @@ def test_two_empty_brokers_are_refused_with_steps_that_work(founded, kept):
 
 def test_the_command_of_a_container_restores_the_cookie_and_keeps_the_data(founded, tmp_path):
     home, config = founded.data / "rabbitmq-2", founded.data / "config/rabbitmq-2"
-    assert "command: [sh, /etc/armazem/start-node.sh]" in (ROOT / "deploy/compose.yaml").read_text()
+    assert "command: [sh, /etc/armazem/start-node.sh]" in (ROOT / "compose.yaml").read_text()
     (home / ".erlang.cookie").unlink()
     environment = {
         "PATH": f"{program(tmp_path / 'bin/rabbitmq-server', 'echo started')}:{os.defpath}",

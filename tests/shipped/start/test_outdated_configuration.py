@@ -4,6 +4,7 @@ import json
 import shutil
 from collections.abc import Iterator
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -93,9 +94,14 @@ def test_patronis_defaults_follow_the_release_and_the_operators_values_stay() ->
 
 
 @pytest.mark.parametrize("store", sorted(STORES))
-def test_a_container_is_outdated_until_it_has_started_again(tmp_path: Path, deploy: Path, store: str) -> None:
+def test_a_container_is_outdated_until_it_has_started_again(
+    tmp_path: Path, deploy: Path, store: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     deployment = Deployment(tmp_path / "data", Choices(net="10.0.0", store=store))
-    containers = {name: {"service": name, "state": "running", "started": "Monday"} for name in deployment.services()}
+    definitions = dict.fromkeys(deployment.services(), "first")
+    monkeypatch.setattr(outdated, "Compose", lambda _: SimpleNamespace(definitions=lambda: definitions))
+    running = {"state": "running", "started": "Monday", "definition": "first"}
+    containers = {name: {"service": name, **running} for name in deployment.services()}
 
     def start() -> None:
         outdated.note(deployment, list(containers.values()))
@@ -110,8 +116,9 @@ def test_a_container_is_outdated_until_it_has_started_again(tmp_path: Path, depl
     render.render_brokers(deployment)
     assert verdict() == ""
     append(deploy / "haproxy/haproxy.cfg.in", "  timeout http-keep-alive 7s")
-    append(deploy / "compose.yaml", "x-new: 1")
-    assert "in compose (compose.yaml); haproxy (haproxy.cfg). Run ./stop.sh --docker" in verdict()
+    definitions["redis-1"] = "second"
+    assert "in haproxy (haproxy.cfg); redis-1 (compose.yaml). Run ./stop.sh --docker" in verdict()
+    containers["redis-1"]["definition"] = "second"
     for _ in range(2):
         start()
         assert "degraded: configuration: it is outdated in haproxy (haproxy.cfg)." in verdict()

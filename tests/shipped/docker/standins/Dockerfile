@@ -1,5 +1,5 @@
 # One server from Debian's packages, in the place of a public image: enough of that image's interface for
-# deploy/compose.yaml, no more. Never tagged with the public image's name.
+# compose.yaml, no more. Never tagged with the public image's name.
 ARG BASE
 FROM ${BASE}
 ARG PACKAGES

@@ -1,5 +1,5 @@
 #!/bin/bash
-# What deploy/compose.yaml expects of the public images' entry points: of PostgreSQL's that it makes the database at the
+# What compose.yaml expects of the public images' entry points: of PostgreSQL's that it makes the database at the
 # first start, and that any user may run it; of the others nothing but to run the command.
 set -euo pipefail
 
