@@ -7,7 +7,7 @@ import signal
 import sys
 
 from arguments import Parser, add_spelling, host_names, not_empty, or_none, path
-from cluster import backup, checksums, cockroach, copies, dumps, operator_settings, output, server_path
+from cluster import backup, checksums, cockroach, copies, dumps, operator_settings, output, own_files, server_path
 from cluster.archive import options as archive_options
 from cluster.archive import restoring, times
 from cluster.archive import state as archive_state
@@ -17,12 +17,14 @@ from cluster.cluster import SQL_STORES, Cluster, StartFailed, require_ports
 from cluster.patroni import Etcd
 from cluster.ports import DEFAULT_BASE, DEFAULT_NGINX, NODES_MAX, SPAN, PortTaken, ephemeral_low
 from cluster.progress import Progress
-from cluster.settings import SYSTEM_DATA, default_data, wanted_values
+from cluster.settings import SYSTEM_DATA, Settings, default_data, wanted_values
 from cluster.status import dead_letters, outdated, print_redis_port, print_status, print_welcome
 from cluster.waiting import TimedOut
 from first_start import report
 from first_start.check import CheckFailed
 from first_start.state import FirstStart
+
+CHOICES = ("port", "port_base", "apis", "workers", "hosts", "sql", "queue_when", "redis_port")
 
 
 def count(text):
@@ -86,8 +88,8 @@ def parse(arguments):
     other.add_argument("--restore", type=path, metavar="FILE",
                        help="check this backup, replace the data with it, and start the cluster. The earlier data is kept")
     other.add_argument("--rolling-restart", action="store_true",
-                       help="restart the workers and API processes of a running cluster one by one, with the new program\n"
-                            "and without a failed request. Then restart the servers whose configuration has changed")
+                       help="restart the workers and API processes of a running cluster one by one, with the new program.\n"
+                            "Then restart the servers whose configuration has changed")
     other.add_argument("--enable-checksums", action="store_true",
                        help="give PostgreSQL of an earlier release its data checksums, one node at a time")
     other.add_argument("--status", action="store_true",
@@ -102,7 +104,7 @@ def parse(arguments):
                "  ./stop.sh --wipe            also removes data, logs and passwords")
     stop.add_argument("components", nargs="*", metavar="component", help="tiers or components by name (default: all)")
     stop.add_argument("--data", **data)
-    stop.add_argument("--wipe", action="store_true", help="then remove the whole data directory")
+    stop.add_argument("--wipe", action="store_true", help="then remove the data, the logs and the passwords")
     return parser.parse_args(arguments)
 
 
@@ -116,10 +118,12 @@ def start(options):
     given = operator_settings.given_options(options)
     at = times.of_options(options)
     copies.require_own_processes(options.data)
+    choices = {name: getattr(options, name) for name in CHOICES}
+    idle = [*given, *(name.replace("_", "-") for name, value in choices.items() if value is not None)]
     if options.at and options.backup:
-        return back_up_from_archive(options, given, at)
-    if given and (options.status or options.rolling_restart or options.backup or options.enable_checksums):
-        return fail(f"--{next(iter(given))} would have no effect here; stop the cluster, and start it with this option.")
+        return back_up_from_archive(options, given, idle, at)
+    if idle and (options.status or options.rolling_restart or options.backup or options.enable_checksums):
+        return fail(f"--{idle[0]} would have no effect here; give it to a start without the other option.")
     if not (options.status or options.backup):
         operator_settings.refuse_variables("use an option of ./start.sh --cluster, or its --config FILE")
     if options.status or options.rolling_restart or options.enable_checksums:
@@ -139,9 +143,8 @@ def start(options):
         return fail("--backup and --restore concern the whole cluster; leave out --only.")
     if options.backup:
         return back_up(options)
-    cluster = Cluster.make(options.data, port=options.port, port_base=options.port_base, apis=options.apis,
-                           workers=options.workers, hosts=options.hosts, sql=options.sql, queue_when=options.queue_when,
-                           redis_port=options.redis_port, options=given)
+    cluster = Cluster.make(options.data, **choices, options=given)
+    own_files.require_own_or_empty(Settings.file_of(options.data))
     cluster.settings.front.require_address()
     wanted = {part.name for part in cluster.select(names)}
     if cluster.settings.choices.sql == "cockroach":
@@ -233,9 +236,9 @@ def back_up(options):
     return 0
 
 
-def back_up_from_archive(options, given, at):
+def back_up_from_archive(options, given, names, at):
     """It needs no cluster, and remembers no option."""
-    if idle := [name for name in given if name not in (archive_options.ARCHIVE, archive_options.CREDENTIALS, "config")]:
+    if idle := [name for name in names if name not in (archive_options.ARCHIVE, archive_options.CREDENTIALS, "config")]:
         return fail(f"--{idle[0]} would have no effect here; leave it out.")
     cluster = Cluster.make(options.data, options=given)
     tool = Tool(cluster.settings.data, cluster.settings.archive())
@@ -325,7 +328,7 @@ def explain(failed, data):
         if getattr(failure, "log_tail", None):
             print(report.log_end(str(failure.log), failure.log_tail), file=sys.stderr)
     print("\nWhat did start keeps running. Mend the cause and run the same command again: it goes on from here.\n"
-          f"Logs are in {data}/logs. ./stop.sh ends everything; ./stop.sh --wipe forgets everything, data included.",
+          f"Logs are in {data}/logs. ./stop.sh ends everything.",
           file=sys.stderr)
     return 1
 
@@ -345,6 +348,8 @@ def stop(options):
         if os.geteuid() != 0 and SYSTEM_DATA.exists():
             print(f"Root has one in {SYSTEM_DATA}. To stop that: sudo ./stop.sh --data {SYSTEM_DATA}")
         return 0
+    if options.wipe:
+        own_files.allow_cancel(f"Removing the cluster in {options.data}, with all its data.")
     try:
         copies.require_own_processes(options.data)
         cluster.stop(*options.components, notify=tell_stopped)
@@ -353,8 +358,7 @@ def stop(options):
         if options.wipe:
             shutil.rmtree(options.data / "pids")
     if options.wipe:
-        cluster.wipe()
-        print(f"removed {options.data}")
+        print(cluster.wipe())
     return 0
 
 

@@ -178,10 +178,12 @@ def without_processes(
     stop_workers: Callable[[], None],
     say: Say,
     past: PastState | None,
+    stop_apis: Callable[[], object] = lambda: None,
 ) -> Iterator[None]:
-    """No API may run. The block swaps the databases. Before it, the queue has no write that this undoes."""
+    """No API may run after `stop_apis`. The block swaps the databases. Before it, the queue has no write that this undoes."""
     undoes = past is not None and not past.is_newest
     try:
+        stop_apis()
         has_rest = undoes and not apply_queued_writes(ask, start_workers, say)
         stop_workers()
         if has_rest:
@@ -276,13 +278,19 @@ def fault_of_staging(server: dumps.Server, migration: Migration) -> str | None:
     return f"armazem migrate refuses it: {done.stdout.strip()}" if done.returncode else None
 
 
-def fill_staging(server: dumps.Server, migration: Migration, file: Path, past: PastState | None = None) -> None:
-    drop = f"DROP DATABASE IF EXISTS {STAGING} WITH (FORCE);"
-    server.sql(f"{drop} CREATE DATABASE {STAGING} OWNER armazem; REVOKE CONNECT ON DATABASE {STAGING} FROM PUBLIC;")
+def load(server: dumps.Server, file: Path) -> str | None:
+    """Returns the fault, if the file does not load into the staging database."""
     options = ["--single-transaction", "--no-owner", "--no-privileges", "--no-comments", "--no-tablespaces"]
     done = dumps.run(server, "pg_restore", *options, f"--dbname={STAGING}", source=file)
+    return dumps.complaint_of(done) if done.returncode else None
+
+
+def fill_staging(server: dumps.Server, migration: Migration, file: Path, past: PastState | None = None) -> None:
+    drop, kept = f"DROP DATABASE IF EXISTS {STAGING} WITH (FORCE);", dumps.names_kept_database(file)
+    create = f"CREATE DATABASE {STAGING} OWNER armazem TEMPLATE {file.name if kept else 'template1'};"
+    server.sql(f"{drop} {create} REVOKE CONNECT ON DATABASE {STAGING} FROM PUBLIC;")
     try:
-        if fault := dumps.complaint_of(done) if done.returncode else fault_of_staging(server, migration):
+        if fault := (None if kept else load(server, file)) or fault_of_staging(server, migration):
             raise dumps.BadDump(file, fault)
         restoring.refuse_other_writes(server, past, STAGING)
     except RuntimeError:
@@ -304,17 +312,17 @@ def restore(cluster: Cluster, file: Path, say: Say, past: PastState | None = Non
     with cluster.locked():
         cluster.start("sql", *(["rabbitmq"] if past else []))
         server = primary(cluster)
-        if past and not restoring.confirm(server, past):
+        if not restoring.confirm(server, file, past):
             return
         say(f"Loading {past or file} into a second database …")
         fill_staging(server, migration_of(cluster, server), file, past)
         say("It is whole. Stopping the APIs, the workers and the cache …")
         # Redis keeps nothing on disk, so it returns without the values that the store no longer has. Watches end with
         # their API. When they resume, the change log tells whether they have seen changes that are now undone.
-        cluster.stop("api", say=say)
+        stop_apis = partial(cluster.stop, "api", say=say)
         start_workers = partial(cluster.start, "redis", "haproxy", "worker")
         stop_workers = partial(cluster.stop, "worker", "redis", say=say)
-        with without_processes(partial(ask_broker, cluster), start_workers, stop_workers, say, past):
+        with without_processes(partial(ask_broker, cluster), start_workers, stop_workers, say, past, stop_apis):
             swap_in(primary(cluster), say, past)
 
 
@@ -324,6 +332,7 @@ def swap_in(server: dumps.Server, say: Say, past: PastState | None = None) -> No
     swap(server, kept_as, restoring.permission_to_continue(past) if past else "")
     result = f"Restored {past}." if past else "Restored. Writes that wait in the queue are applied on top."
     say(f"{result} The earlier data is in the database {kept_as}.")
+    say("To undo this, restore that name in place of a file.")
     say(
         "When you no longer need it, run this as 'operator' (docs/reference/cluster-parts.md#users): "
         f"DROP DATABASE {kept_as};"

@@ -1,12 +1,11 @@
 """The whole cluster as one object: its components, and start, stop, kill, pause and resume by name."""
 import contextlib
 import fcntl
-import shutil
 import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster import checksums, log_rotation, redundancy, redundancy_checks, server_path, spare_standby
+from cluster import checksums, log_rotation, own_files, redundancy, redundancy_checks, server_path, spare_standby
 from cluster.archive import options as archive_options
 from cluster.archive import state as archive_state
 from cluster.armazem import ArmazemTier, Migrate, binary
@@ -330,11 +329,11 @@ class Cluster:
         return self.components[name].health()[1]
 
     def wipe(self):
-        """Removes all data and passwords. Fails while a component is running."""
+        """Removes all data and passwords. Returns what it has done. Fails while a component is running."""
         running = [part.name for part in self.components.values() if part.running()]
         if running:
             raise RuntimeError(f"still running: {', '.join(running)}")
-        shutil.rmtree(self.settings.data)
+        return own_files.remove(self.settings.data)
 
     @contextlib.contextmanager
     def locked(self):

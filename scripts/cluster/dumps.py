@@ -86,8 +86,13 @@ def fault_of(server: Server, file: Path) -> str | None:
     return complaint_of(read) if read.returncode else None
 
 
+def names_kept_database(file: Path) -> bool:
+    """A restore also takes the name under which an earlier one has kept the data that it replaced."""
+    return bool(re.fullmatch(rf"{DATABASE}_before_[0-9]{{8}}_[0-9]{{6}}", file.name)) and not os.path.lexists(file)
+
+
 def check(server: Server, file: Path) -> None:
-    if fault := fault_of(server, file):
+    if not names_kept_database(file) and (fault := fault_of(server, file)):
         raise BadDump(file, fault)
 
 

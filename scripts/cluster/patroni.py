@@ -287,6 +287,13 @@ class PatroniTier(PostgresTier):
                     node.wait(node.keep_up)
         yield [part for part in stopped if part in self.servers]
 
+    def start(self, wanted, notify=lambda name, state, detail="": None):
+        """Nodes that an interrupted start has left may still be without a primary when the tier is formed."""
+        is_electing = any(node.running() for node in self.own_servers()) and not self.primary()
+        super().start(wanted, notify)
+        if is_electing and self.primary():
+            self.form()
+
     def form(self):
         """Also updates a cluster that an earlier version has created or started."""
         super().form()

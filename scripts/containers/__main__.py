@@ -13,7 +13,7 @@ import time
 from pathlib import Path
 
 from arguments import Parser, add_spelling, host_names, one_server_as, or_none, path
-from cluster import copies, dumps, operator_settings, output
+from cluster import copies, dumps, operator_settings, output, own_files
 from cluster.archive import options as archive_options
 from cluster.archive import restoring, times
 from cluster.archive import state as archive_state
@@ -368,6 +368,7 @@ def start(options):
         return status.print_status(existing(options))
     if options.backup:
         return back_up(existing(options), options, at)
+    own_files.require_own_or_empty(Deployment.file_of(options.data))
     cpus, memory_bytes = compose.engine()
     before = Deployment.load(options.data)
     operator_settings.refuse_variables("use an option of ./start.sh --docker, or its --config FILE", before and before.variables())
@@ -437,6 +438,8 @@ def stop(options):
         print(f"nothing was ever started in {options.data}")
         return 0
     compose.engine()
+    if options.wipe:
+        own_files.allow_cancel(f"Removing the system in {options.data}, with all its data.")
     images = list(map(deployment.variables().get, ("ARMAZEM_IMAGE", "PATRONI_IMAGE")))
     try:
         compose.Compose(deployment.variables()).containers()
@@ -447,8 +450,7 @@ def stop(options):
         archive.send_last_writes(deployment)
         take_down(deployment)
     if options.wipe:
-        shutil.rmtree(deployment.data)
-        print(f"removed {deployment.data}")
+        print(own_files.remove(deployment.data))
         for image in filter(compose.has_image, images):
             subprocess.run(["docker", "image", "rm", image], check=True, stdout=subprocess.DEVNULL, timeout=120)
             print(f"removed the image {image}")

@@ -139,15 +139,16 @@ def restore(deployment: Deployment, composer: Compose, file: Path, past: PastSta
     store, first = Store(deployment), FirstStart(deployment.data)
     with only_restore(deployment):
         store.wait_for_primary()
-        if past and not restoring.confirm(store, past):
+        if not restoring.confirm(store, file, past):
             return
         say(f"Loading {past or file} into a second database …")
         backup.fill_staging(store, migration_of(deployment), file, past)
         say("It is whole. Stopping the APIs, the workers and the cache …")
-        composer.run("stop", "api", quiet=True)
+        stop_apis = partial(composer.run, "stop", "api", quiet=True)
         start_workers = partial(composer.run, "up", "-d", "worker", quiet=True)
         stop_workers = partial(composer.run, "stop", "worker", quiet=True)
-        with backup.without_processes(partial(ask_broker, deployment), start_workers, stop_workers, say, past):
+        ask = partial(ask_broker, deployment)
+        with backup.without_processes(ask, start_workers, stop_workers, say, past, stop_apis):
             composer.run("stop", *REDIS, quiet=True)  # It keeps nothing on disk, and returns empty.
             if first.needs_check():
                 first.stores_writes()

@@ -6,14 +6,13 @@ import contextlib
 import json
 import re
 import shutil
-import sys
 import time
 from collections.abc import Mapping
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
 
-from cluster import dumps
+from cluster import dumps, own_files
 from cluster.archive import options, state
 from cluster.archive.tool import PastState, Tool, system_of
 from cluster.guard.archive.progress import DAMAGED, PREDECESSORS, TEXT, Progress
@@ -23,7 +22,6 @@ from first_start.check import PREFIX
 from first_start.state import FirstStart
 
 CONTINUE = "If that cluster is lost, start a new one with --at now"
-CANCEL_SECONDS = 10
 # Neither an expiry nor the check of a first start is a client's write. One that the log has dropped matches no change.
 LAST_WRITE = f"""SET statement_timeout = '50s';
 (SELECT position, version FROM armazem_changes WHERE NOT (removed AND expires_at_ms IS NOT NULL)
@@ -62,17 +60,17 @@ def has_records(server: dumps.Server) -> bool:
     return bool(server.sql("SELECT to_regclass('armazem_records')", DATABASE).strip())
 
 
-def confirm(server: dumps.Server, past: PastState) -> bool:
+def confirm(server: dumps.Server, file: Path, past: PastState | None) -> bool:
     """Returns false if there is nothing to restore."""
-    if past.is_newest and Progress.parse(server.sql(f"SELECT {TEXT}").strip()).has_made(past.run, past.round):
-        print("Nothing is restored: this cluster has all that its archive has. To replace its data, name a time.")
-        return False
-    if not past.is_newest and has_records(server):
+    if past is None:
+        own_files.allow_cancel(f"Replacing the data with {file}. This undoes all writes that it lacks.")
+    elif past.is_newest:
+        if Progress.parse(server.sql(f"SELECT {TEXT}").strip()).has_made(past.run, past.round):
+            print("Nothing is restored: this cluster has all that its archive has. To replace its data, name a time.")
+            return False
+    elif has_records(server):
         local = time.strftime("%Y-%m-%d %H:%M:%S %Z", time.localtime(past.time))
-        print(f"Going back to {past}, which is {local}. This undoes all later writes, also queued ones.", flush=True)
-        if sys.stdin.isatty() and sys.stdout.isatty():
-            print(f"Press Ctrl-C within {CANCEL_SECONDS} s to keep the data as it is.", flush=True)
-            time.sleep(CANCEL_SECONDS)
+        own_files.allow_cancel(f"Going back to {past}, which is {local}. This undoes all later writes, also queued ones.")
     return True
 
 

@@ -124,7 +124,7 @@ def restore(machine: Machine, file: Path, past: PastState | None = None) -> None
     dumps.check(machine.store.own, file)
     require_no_processes(machine)
     server = machine.store.require_primary()
-    if not past or restoring.confirm(server, past):
+    if restoring.confirm(server, file, past):
         print(f"Loading {past or file} into a second database …", flush=True)
         backup.fill_staging(server, backup.migration_of(machine, server), file, past)
         require_no_processes(machine)

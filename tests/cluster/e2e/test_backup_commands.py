@@ -73,6 +73,8 @@ def test_a_restore_empties_the_cache_and_keeps_the_queue_and_the_earlier_data(cl
     cluster.wait_until_drained()
     assert get(cluster, f"{key}-queued") == b"queued"
     assert server.sql(f"SELECT encode(value, 'escape') FROM armazem_records WHERE key = '{key}'", kept_as) == "later\n"
+    shell.succeeds(f"./start.sh --cluster --restore {kept_as}")
+    assert get(cluster, key, {}) == b"later" and get(cluster, f"{key}-after") is None
     server.sql(f"DROP DATABASE {kept_as}")
 
 

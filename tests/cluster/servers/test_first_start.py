@@ -88,3 +88,13 @@ def test_a_store_that_starts_but_refuses_writes(start, data):
     assert code == 1 and "the write failed" in text and "not in this dialect" in text, text
     follow_the_advice(text, data)
     assert (data / "postgres/data/PG_VERSION").exists()
+
+
+def test_nodes_that_an_interrupted_start_has_left_without_a_primary_get_their_roles(data):
+    cluster = Cluster.make(data, free_ports=True)
+    sql = cluster.tiers["sql"]
+    cluster.start(*(node.name for node in sql.etcd))
+    for node in sql.servers:
+        node.launch()
+    cluster.start("sql")
+    assert sql.primary().sql("SELECT current_user", "armazem", "armazem", "postgres-armazem") == "armazem\n"
