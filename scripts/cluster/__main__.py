@@ -13,7 +13,7 @@ from cluster.archive import restoring, times
 from cluster.archive import state as archive_state
 from cluster.archive.tool import Tool
 from cluster.armazem import binary
-from cluster.cluster import SQL_STORES, Cluster, StartFailed, require_ports
+from cluster.cluster import SQL_STORES, Cluster, NeedsStop, StartFailed, require_ports
 from cluster.patroni import Etcd
 from cluster.ports import DEFAULT_BASE, DEFAULT_NGINX, NODES_MAX, SPAN, PortTaken, ephemeral_low
 from cluster.progress import Progress
@@ -53,7 +53,8 @@ def parse(arguments):
                     "It has NGINX, the API processes, Redis Cluster (6), HAProxy, RabbitMQ (3), the workers, and\n"
                     "PostgreSQL (3) with Patroni and etcd.\n"
                     "The first start then checks it with a write, a read, a conditional write, a list and a watch.\n"
-                    "Running components continue. Data, ports and passwords of an earlier start are kept.",
+                    "A running cluster is repaired, and takes changed settings one process at a time.\n"
+                    "Data, ports and passwords of an earlier start are kept.",
         epilog="examples:\n"
                "  ./start.sh --cluster                          on http://127.0.0.1:8000\n"
                "  ./start.sh --cluster --status                 processes, memory and health\n"
@@ -68,8 +69,8 @@ def parse(arguments):
                        help="also speak the Redis protocol, on this port; 'none' (the default) turns it off again")
     start.add_argument("--port-base", type=base, metavar="N",
                        help=f"all other ports are this and up to 999 more (default {DEFAULT_BASE})")
-    start.add_argument("--apis", type=count, metavar="N", help="API processes (default: one per two cores, at most 3)")
-    start.add_argument("--workers", type=count, metavar="N", help="workers (default: as many)")
+    start.add_argument("--apis", type=count, metavar="N", help="API processes (default 3)")
+    start.add_argument("--workers", type=count, metavar="N", help="workers (default 3)")
     start.add_argument("--hosts", type=host_names, metavar="NAMES",
                        help="host names that clients use besides localhost and IP addresses, separated by commas")
     sql = start.add_argument("--sql", choices=list(SQL_STORES),
@@ -168,8 +169,14 @@ def start(options):
     if cluster.settings.ports.base + SPAN > ephemeral_low():
         print(f"warning: ports from {ephemeral_low()} on may be in use by outgoing connections; "
               "choose a lower --port-base", file=sys.stderr)
+    if before and before.settings.choices.sql == cluster.settings.choices.sql:
+        try:
+            cluster.refuse_changes_that_need_a_stop()
+        except NeedsStop:
+            if not (idle or options.restore or options.at):  # An edited file must not block a repair.
+                bring_up(before, before, names, options, None)
+            raise
     if tool:
-        cluster.refuse_changed_choices()
         restoring.check_before_start(tool, before.settings.choices.values if before else {}, bool(options.at))
     with restoring.past_state(tool, at, cluster.patroni_primary()) if options.at else contextlib.nullcontext() as past:
         if past:
@@ -206,6 +213,8 @@ def bring_up(cluster, before, names, options, past):
                 first.stores_writes()
         with Progress(progress_rows(cluster, wanted)) as progress:
             cluster.start(*names, notify=progress)
+            if whole:
+                cluster.apply_settings(progress)
         if whole:
             report.check_once(first, cluster.settings.ports.of("nginx"), cluster.settings.choices.redis_port, cluster.settings.front)
     except StartFailed as failed:
@@ -214,8 +223,6 @@ def bring_up(cluster, before, names, options, past):
     except CheckFailed as failed:
         explain_check(failed, cluster)
         return offer_patroni(cluster)
-    if whole:
-        cluster.components["haproxy"].end_predecessors()  # A rolling restart that failed has left them.
     print_welcome(cluster)
     if whole:
         archive_state.print_after_start(cluster.patroni_primary(), cluster.settings.choices.values)
@@ -287,11 +294,11 @@ def restart(options):
     cluster = Cluster.load(options.data)
     if cluster is None:
         return fail(f"no cluster was ever started in {options.data}")
-    if options.only or not cluster.can_restart_rolling():
-        return fail("--rolling-restart needs a whole cluster with at least two API processes and two workers")
+    if options.only:
+        return fail("--rolling-restart concerns the whole cluster; leave out --only.")
     choices = cluster.settings.choices
     if wanted_values(choices) != choices.values:
-        return fail(f"{choices.config} has changed, which would have no effect here; stop the cluster and start it.")
+        return fail(f"{choices.config} has changed; first apply it with a start without --rolling-restart.")
     if options.check_options:
         return 0
     rows = {"migrate": ["migrate"], **{tier: [part.name for part in cluster.tiers[tier].components] for tier in ("worker", "api")}}

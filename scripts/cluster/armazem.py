@@ -44,6 +44,7 @@ class Process(Component):
 
     def __init__(self, settings, kind, number, sql):
         super().__init__(settings, f"{kind}-{number}")
+        self.kind = kind
         self.verb = {"api": "serve", "worker": "worker"}[kind]
         self.port = settings.ports.of(kind, number)
         self.redis_port = settings.ports.of("api-resp", number) if kind == "api" and settings.choices.redis_port else None
@@ -72,7 +73,17 @@ class Process(Component):
             queue=rabbitmq.url(self.settings, through=ports.of("haproxy-amqp")),
             listen=LOOPBACK, port=self.port, threads=self.threads(), trusted_proxies=LOOPBACK,
         )
-        return {self.home / "armazem.toml": config_text(**(own | self.chosen()))}
+        return {self.home / "armazem.toml": config_text(**(own | self.chosen())), **self.read_once()}
+
+    def read_once(self):
+        """An API reads the password only at its start. This copy shows which one it has."""
+        file = self.kind == "api" and self.settings.choices.values.get(operator_settings.PASSWORD_FILE)
+        return {self.home / "redis-password": operator_settings.password_in(Path(file))} if file else {}
+
+    def has_other_program(self):
+        with contextlib.suppress(OSError):
+            return not Path(f"/proc/{self.daemon.running()}/exe").samefile(binary())
+        return False
 
     def socket(self):
         return socket_of(self.settings, self.port)
@@ -126,6 +137,15 @@ class ArmazemTier(Tier):
     def __init__(self, settings, kind, count, sql):
         self.name = kind
         super().__init__(settings, [Process(settings, kind, number, sql) for number in range(1, count + 1)])
+        self.sql = sql
+
+    def surplus(self):
+        """The processes beyond the chosen number: those of an earlier size, and the stand-in for a single API."""
+        numbers = sorted(int(file.stem.rpartition("-")[2]) for file in self.settings.data.glob(f"pids/{self.name}-*.pid"))
+        return [Process(self.settings, self.name, number, self.sql) for number in numbers if number > len(self.components)]
+
+    def differences(self):
+        return super().differences() | {part.name: ["beyond the chosen number"] for part in self.surplus() if part.running()}
 
 
 class Migrate:

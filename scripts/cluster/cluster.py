@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from cluster import checksums, log_rotation, own_files, redundancy, redundancy_checks, server_path, spare_standby
 from cluster.archive import options as archive_options
 from cluster.archive import state as archive_state
-from cluster.armazem import ArmazemTier, Migrate, binary
+from cluster.armazem import ArmazemTier, Migrate, Process, binary
 from cluster.cockroach import CockroachTier
 from cluster.component import ComponentFailed, base_environment
 from cluster.daemon import Daemon
@@ -19,7 +19,7 @@ from cluster.ports import PortTaken
 from cluster.postgres import PostgresTier
 from cluster.rabbitmq import RabbitMQTier
 from cluster.redis import RedisTier
-from cluster.settings import Settings
+from cluster.settings import Settings, changed
 from cluster.waiting import TimedOut, until_well
 
 SQL_STORES = {"patroni": PatroniTier, "cockroach": CockroachTier, "single": PostgresTier}
@@ -37,6 +37,10 @@ class StartFailed(Exception):
     def __init__(self, failures):
         super().__init__("; ".join(str(failure) for failure in failures))
         self.failures = failures
+
+
+class NeedsStop(ValueError):
+    """A running cluster cannot take this change, so none of it was made."""
 
 
 class Cluster:
@@ -86,6 +90,9 @@ class Cluster:
                                f"{', '.join(dict.fromkeys([*self.tiers, *self.components]))}")
         return chosen
 
+    def surplus(self):
+        return [part for tier in self.tiers.values() for part in tier.surplus()]
+
     def store_url(self):
         return self.tiers["sql"].url()
 
@@ -110,12 +117,9 @@ class Cluster:
         of_nodes = spare_standby.risks(healthy) + checksums.risks(healthy)
         return redundancy_checks.ask_doctor(binary, self.settings, self.store_url()) + of_nodes
 
-    def differences(self):
+    def differences(self, tiers=()):
         """Returns {name: what differs from the configuration of this release} for the running components."""
-        return {name: what for tier in self.tiers.values() for name, what in tier.differences().items()}
-
-    def can_restart_rolling(self):
-        return min(self.settings.choices.apis, self.settings.choices.workers) >= 2
+        return {name: what for tier in tiers or self.tiers for name, what in self.tiers[tier].differences().items()}
 
     def start(self, *names, notify=lambda name, state, detail="": None):
         """Starts the named components or tiers that are not running (without names, all), and waits until each is
@@ -123,7 +127,7 @@ class Cluster:
         wanted = self.select(names)
         nginx = self.components["nginx"]
         with self.locked():
-            self.refuse_changed_choices()
+            self.refuse_changes_that_need_a_stop()
             api_returns = nginx.running() and any(not part.running() for part in self.tiers["api"].components if part in wanted)
             stopped = [part for part in wanted if not part.running()]
             for tier in self.tiers.values():
@@ -207,15 +211,15 @@ class Cluster:
             arguments = rotation.log.parent, log_rotation.LOG_BYTES_MAX, rotation.pid_file
             rotation.start([sys.executable, "-I", log_rotation.__file__, *map(str, arguments)], base_environment(), "/")
 
-    def refuse_changed_choices(self):
+    def refuse_changes_that_need_a_stop(self):
         before = Settings.load(self.settings.data)
-        changed = before and before.choices != self.settings.choices
-        if changed and any(part.running() for part in Cluster(before).components.values()):
-            raise ValueError("the cluster is running with other ports, sizes or options: stop it first")
+        options = before and changed(before.fixed_while_running(), self.settings.fixed_while_running())
+        if options and any(part.running() for part in Cluster(before).components.values()):
+            raise NeedsStop(f"{options[0]} cannot change while the cluster runs; stop it first: {before.stop_command()}")
 
     def stop(self, *names, notify=lambda name, state, detail="": None, say=print):
         """Stops each component with a signal, and kills it after a deadline. Clients stop before their servers."""
-        wanted = self.select(names)
+        wanted = self.select(names) + [part for part in self.surplus() if not names or {part.name, part.kind} & set(names)]
         if not self.settings.data.exists():
             return
         with self.locked():
@@ -232,39 +236,67 @@ class Cluster:
                 say(archive_state.UNSENT)
 
     def restart_rolling(self, notify=lambda name, state, detail="": None, say=print):
-        """Restarts the workers, then the API processes, one at a time, with the new program and without a failed
-        request. An API gets no requests from before its stop until it is ready again. If one does not become ready,
-        the restart stops there: that API gets no requests until `start` has repaired it, and the others keep the old
-        program. The proxies and the servers get the configuration of this release."""
+        """Gives all processes the new program, and the proxies and the servers the configuration of this release."""
         with self.locked():
-            unwell = [f"{name}: {part.health()[1]}" for name, part in self.components.items() if part.health()[1]]
-            if unwell:
+            self.apply_settings(notify, say, restart_all=True)
+            # They come last, because the new APIs may cope better with a failover.
+            self.restart_outdated_servers(notify, say)
+
+    def apply_settings(self, notify, say=print, restart_all=False):
+        """Reloads the proxies, and restarts the workers and then the APIs that differ from their settings, one at a time.
+        If one does not become ready, it ends there: that one gets no requests until `start` has repaired it."""
+        haproxy, nginx, everyone = self.components["haproxy"], self.components["nginx"], self.select(["worker", "api"])
+        with self.locked():
+            outdated = [part for part in everyone if part.differences()]
+            new_program = restart_all or (outdated and any(part.has_other_program() for part in everyone))
+            # A replaced HAProxy checks no servers, so the connections of all processes must leave it.
+            if new_program or haproxy.differences():
+                outdated = everyone
+            if not (outdated or nginx.differences() or self.surplus()):
+                return
+            if unwell := [f"{name}: {problem}" for name, part in self.components.items() if (problem := part.health()[1])]:
                 raise RuntimeError(f"all components must be healthy before a rolling restart; {'; '.join(unwell)}")
-            self._run_migrate(notify)
-            haproxy = self.components["haproxy"]
+            if outdated:
+                self._run_migrate(notify)
             try:
                 for tier in self.tiers.values():
                     tier.update()
                 if haproxy.differences():
                     haproxy.reload()
-                self._restart_processes(notify, say)
+                for part in outdated:
+                    (self._restart_behind_nginx if part.kind == "api" else self._restart)(part, notify, say)
+                self._stop_surplus(notify, say)
+                if nginx.differences():
+                    nginx.send_nothing_to()
                 haproxy.end_predecessors()
-                # The cache begins anew, so that no entry of the previous program is trusted.
-                self._run_migrate(notify)
             except ComponentFailed as error:
                 raise StartFailed([error]) from error
-            # They come last, because the new APIs may cope better with a failover.
-            self.restart_outdated_servers(notify, say)
+            if new_program:  # The cache begins anew, so that no entry of the previous program is trusted.
+                self._run_migrate(notify)
 
-    def _restart_processes(self, notify, say):
-        for part in self.tiers["worker"].components:
-            self._restart(part, notify, say)
+    def _restart_behind_nginx(self, api, notify, say):
+        """It gets no requests from before its stop until it is ready again. A single API first gets a stand-in."""
         nginx = self.components["nginx"]
-        for part in self.tiers["api"].components:
-            nginx.send_nothing_to(part.port)
-            self._restart(part, notify, say)
-            nginx.send_nothing_to()
-            self._await_redis_port([part])
+        usual = nginx.upstreams
+        try:
+            if len(usual) == 1:
+                stand_in = Process(self.settings, "api", 2, self.tiers["sql"])
+                if stand_in.problem():
+                    self._restart(stand_in, notify, say)
+                self._await_redis_port([stand_in])
+                nginx.upstreams = [*usual, stand_in.port]
+            nginx.send_nothing_to(api.port)
+            self._restart(api, notify, say)
+        finally:
+            nginx.upstreams = usual
+        nginx.send_nothing_to()
+        self._await_redis_port([api])
+
+    def _stop_surplus(self, notify, say):
+        if apis := self.tiers["api"].surplus():
+            self.components["nginx"].send_nothing_to(*(api.port for api in apis))
+        for part in self.surplus():
+            self._stop_one(part, notify, say)
 
     def outdated_servers(self):
         return [part for name in SERVERS[0] for part in self.tiers[name].restart_order() if part.differences()]

@@ -208,6 +208,10 @@ class Tier:
         """Returns {name: what is outdated} of all that a rolling restart renews."""
         return {part.name: what for part in self.components if (what := part.differences())}
 
+    def surplus(self):
+        """Returns the components that were started and no longer belong to the tier."""
+        return []
+
     def left_to_operator(self):
         """Returns a Risk for what is outdated, and needs another remedy."""
         return []

@@ -6,15 +6,19 @@ import http.client
 import ipaddress
 import socket
 import ssl
+import subprocess
+import time
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
 from cluster import operator_settings, value_limits
 from cluster.ports import LOOPBACK
+from cluster.redundancy import Risk
 
 # The same as the program's own: forward secrecy and authenticated encryption.
 CIPHERS = "ECDHE+AESGCM:ECDHE+CHACHA20"
+CERTIFICATE_SECONDS_MIN = 14 * 24 * 3600  # The alert ArmazemCertificateEnds has the same limit.
 NGINX_CONNECTIONS_MAX = 8192  # For each worker.
 REDIS_CONNECTIONS_PER_ADDRESS = 2000  # Half of those in redis-protocol.cfg.in.
 
@@ -83,6 +87,16 @@ class Front:
                 raise ValueError(
                     f"{files[0]} and {files[1]} are not a certificate and its key, as PEM and without a passphrase."
                 ) from None
+
+    def risks(self, remedy: str) -> list[Risk]:
+        """The proxies hold the certificate, so no API has a metric for its end."""
+        if not self.tls:
+            return []
+        command = ["openssl", "x509", "-noout", "-enddate"]
+        said = subprocess.run(command, input=self.pem(), capture_output=True, text=True, timeout=60, check=False)
+        end = said.stdout.strip().removeprefix("notAfter=")
+        ends_soon = ssl.cert_time_to_seconds(end) < time.time() + CERTIFICATE_SECONDS_MIN
+        return [Risk("degraded", "certificate", f"it is valid only until {end}", f"Renew it. {remedy}")] * ends_soon
 
     def require_address(self) -> None:
         if not is_own_address(self.listen):

@@ -56,7 +56,9 @@ class HAProxy(Component):
         return f"  server rabbitmq-{number} {LOOPBACK}:{self.settings.ports.of('rabbitmq', number)} check"
 
     def api_servers(self):
-        return [self.api_server(number) for number in range(1, self.settings.choices.apis + 1)]
+        """A second API stands in while a single one restarts."""
+        apis = self.settings.choices.apis
+        return [self.api_server(number) for number in range(1, apis + 1)] + [f"{self.api_server(2)} backup"] * (apis == 1)
 
     def api_server(self, number):
         of = self.settings.ports.of
@@ -89,12 +91,12 @@ class HAProxy(Component):
         return f"no server up for {', '.join(sorted(missing))}" if missing else None
 
     def unused(self, apis):
-        """None if these APIs get clients of the Redis protocol, otherwise the problem."""
+        """None if these APIs get clients of the Redis protocol, otherwise the problem. New ones wait for a reload."""
         try:
             states = self.servers(["resp"])
         except (OSError, http.client.HTTPException) as error:
             return f"port {self.stats_port}: {error}"
-        missing = [api.name for api in apis if not states.get(api.name, "").startswith("UP")]
+        missing = [api.name for api in apis if not states.get(api.name, "UP").startswith("UP")]
         return f"port {self.redis_port} does not lead to {', '.join(missing)}" if missing else None
 
 

@@ -10,7 +10,7 @@ import ipaddress
 import os
 import re
 import subprocess
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 
 from arguments import not_empty
@@ -230,14 +230,18 @@ def share(values: Mapping[str, str], names: Iterable[str]) -> Values:
     return {name.replace("-", "_"): values[name] for name in names if name in values}
 
 
-def complaint_of_program(program: str, values: Mapping[str, str]) -> str | None:
-    """Only the program knows the range of each setting."""
+def variables_of(values: Mapping[str, str]) -> Values:
+    return {f"ARMAZEM_{name.upper()}": value for name, value in share(values, {*OF_APIS, *OF_WORKERS}).items()}
+
+
+def complaint_of_program(program: str, values: Mapping[str, str], runner: Sequence[str] = ()) -> str | None:
+    """Only the program knows the range of each setting. `runner` is a command that runs it in a container."""
     if not values:
         return None
-    variables = {f"ARMAZEM_{name.upper()}": value for name, value in share(values, {*OF_APIS, *OF_WORKERS}).items()}
-    commands = [["settings", "--memory"], *([["keys", "list"]] if "keys" in values else [])]
-    for command in commands:
-        done = subprocess.run([program, *command], env=variables, capture_output=True, text=True, timeout=60)
+    variables = (dict(os.environ) if runner else {}) | variables_of(values)
+    for command in ["settings", "--memory"], *([["keys", "list"]] if "keys" in values else []):
+        words = [*runner, program, *command]
+        done = subprocess.run(words, env=variables, input="", capture_output=True, text=True, timeout=120)
         if done.returncode:
             return done.stderr.strip().removeprefix("armazem: ")
     return None

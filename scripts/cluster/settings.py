@@ -30,6 +30,7 @@ ROOT = Path(__file__).resolve().parents[2]
 SYSTEM_DATA = Path("/var/lib/armazem-cluster")
 BUNDLE = "bundle.json"  # in place of cluster.json on one of several machines
 PASSWORD_BYTES = 24
+PROCESSES = 3  # of each kind, APIs and workers
 _secret_lock = threading.Lock()
 
 
@@ -40,12 +41,6 @@ def default_data():
     if os.geteuid() == 0 and not here.exists() and not all(parent.stat().st_mode & 0o001 for parent in here.parents):
         return SYSTEM_DATA
     return here
-
-
-def default_processes():
-    """Of each kind, APIs and workers. One per two cores, because more processes share fewer messages and connections,
-    which cost more than the requests. At most three."""
-    return min(3, max(1, len(os.sched_getaffinity(0)) // 2))
 
 
 @dataclass
@@ -96,6 +91,12 @@ class Settings(DataDirectory):
     def front(self):
         return Front(self.choices.values)
 
+    def fixed_while_running(self):
+        """{option: value} of what only a stopped cluster can change."""
+        choices = self.choices
+        return {"--port": choices.port, "--port-base": choices.port_base, "--redis-port": choices.redis_port,
+                "--sql": choices.sql, "--listen": self.front.listen}
+
     def archive(self):
         return archive_options.place_of(self.choices.values)
 
@@ -129,7 +130,7 @@ class Settings(DataDirectory):
             if free_ports and port_base is None:
                 port_base = ports.pick_base(apis or 3, workers or 3)
                 port = port if port is not None else port_base
-            known = Choices(ports.DEFAULT_BASE, ports.DEFAULT_NGINX, default_processes(), default_processes(), "patroni")
+            known = Choices(ports.DEFAULT_BASE, ports.DEFAULT_NGINX, PROCESSES, PROCESSES, "patroni")
         given = {"port_base": port_base, "port": port, "apis": apis, "workers": workers, "sql": sql, "hosts": hosts,
                  "queue_when": "" if queue_when == "always" else queue_when, "redis_port": redis_port}
         if before and sql not in (None, known.sql) and not FirstStart(before.data).has_failed():
@@ -172,6 +173,11 @@ def take_settings(choices, given):
     choices.values = wanted_values(choices)
     Front(choices.values).check(choices.redis_port)
     archive_options.place_of(choices.values)
+
+
+def changed(before, after):
+    """The names whose values differ between two dictionaries."""
+    return sorted(name for name in before | after if before.get(name) != after.get(name))
 
 
 def text_of(choices):

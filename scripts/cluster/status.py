@@ -1,9 +1,11 @@
 """The table of `./start.sh --cluster --status`, and the text after a start."""
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from functools import partial
 
 from cluster import backup, cockroach, processes, redundancy
-from cluster.cluster import Cluster
+from cluster.cluster import SERVERS, Cluster
+from cluster.settings import changed, wanted_values
 
 
 def rows_of(parts):
@@ -29,11 +31,24 @@ def health_in(rows):
     return {row[0]: not row[4] for row in rows}
 
 
+def of_operators_files(choices, front, remedy):
+    """The risks of a file of settings that has changed since the last start, and of a certificate that ends soon."""
+    try:
+        names = changed(choices.values, wanted_values(choices))
+        risks = front.risks(remedy)
+    except (OSError, ValueError) as error:
+        return [redundancy.Risk("degraded", "settings", f"the next start refuses them: {str(error).rstrip('.')}", "")]
+    cause = f"{choices.config} has changed in {', '.join(names)}"
+    return risks + [redundancy.Risk("degraded", "settings", cause, remedy)] * bool(names)
+
+
 def outdated(cluster):
-    stop = cluster.settings.stop_command()
-    start = stop.replace("./stop.sh", "./start.sh --cluster", 1)
-    remedy = f"Run {start} --rolling-restart" if cluster.can_restart_rolling() else f"Run {stop} and {start}"
-    return redundancy.of_configuration(cluster.differences, remedy) + cluster.tiers["sql"].left_to_operator()
+    settings = cluster.settings
+    remedy = settings.stop_command().replace("./stop.sh", "Run ./start.sh --cluster", 1)
+    risks = redundancy.of_configuration(cluster.differences, remedy)
+    if risks and redundancy.of_configuration(partial(cluster.differences, SERVERS[0]), remedy):
+        risks = [replace(risk, remedy=f"{remedy} --rolling-restart") if risk.remedy == remedy else risk for risk in risks]
+    return risks + cluster.tiers["sql"].left_to_operator() + of_operators_files(settings.choices, settings.front, remedy)
 
 
 def dead_letters(cluster: Cluster) -> list[redundancy.Risk]:

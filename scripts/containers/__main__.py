@@ -1,15 +1,11 @@
 """The command line behind start.sh --docker and stop.sh --docker."""
 import argparse
 import contextlib
-import os
 import shlex
 import shutil
-import signal
 import socket
 import subprocess
 import sys
-import tempfile
-import time
 from pathlib import Path
 
 from arguments import Parser, add_spelling, host_names, one_server_as, or_none, path
@@ -18,19 +14,15 @@ from cluster.archive import options as archive_options
 from cluster.archive import restoring, times
 from cluster.archive import state as archive_state
 from cluster.progress import Progress
-from cluster.settings import ROOT, write_private
+from cluster.settings import ROOT, changed, write_private
 from cluster.status import print_conditions
-from containers import archive, backup, compose, diagnosis, needs, outdated, render, status, tools
+from cluster.waiting import TimedOut
+from containers import archive, backup, compose, diagnosis, needs, outdated, render, renewal, status, tools
 from containers.layout import ETCD, ONE_SHOTS, RABBITMQ, REDIS, STORES, Deployment, default_data, free_net
+from containers.starting import bring_up, rows
 from first_start import report
 from first_start.check import CheckFailed
 from first_start.state import FirstStart
-
-START_SECONDS = 600
-# Compose gives up with these words if a container that others wait for is slow, or ends and is restarted by Docker. It
-# is then called again, until the start's own deadline.
-IMPATIENT = ("is unhealthy", "dependency failed to start")
-AGAIN_SECONDS = 10
 
 
 def port(text):
@@ -122,18 +114,15 @@ def check_ports(deployment, containers):
                 raise compose.Unusable(f"port {number} cannot be used ({error.strerror}); choose another one with {option} N.") from None
 
 
-def check_changes(before, deployment, containers):
-    """With another list of files, Compose may replace the nodes of the store at the same moment. And
-    running containers do not read their settings again."""
-    if not before or not any(one["state"] in ("running", "restarting", "paused") for one in containers):
+def check_changes(before, deployment, containers, repairs):
+    """With `repairs`, the change comes from an edited file, which must not keep a dead container from its start."""
+    if not before or before.choices.store != deployment.choices.store or not renewal.is_running(containers):
         return
-    stop = f"stop the system first; the data stays: ./stop.sh --docker --data {shlex.quote(str(deployment.data))}"
-    if bool(before.choices.redis_port) != bool(deployment.choices.redis_port):
-        raise compose.Unusable(f"to turn the Redis port on or off, {stop}")
-    if (before.choices.values, before.choices.hosts) != (deployment.choices.values, deployment.choices.hosts):
-        raise compose.Unusable(f"to change settings, {stop}")
-    if render.has_new_password(deployment):
-        raise compose.Unusable(f"to change the password, {stop}")
+    if options := changed(before.fixed_while_running(), deployment.fixed_while_running()):
+        if repairs:
+            start_all(before, compose.Compose(before.variables()))
+        raise compose.Unusable(f"to change {options[0]}, stop the system first; the data stays: "
+                               f"./stop.sh --docker --data {shlex.quote(str(deployment.data))}")
 
 
 def get_images(deployment):
@@ -182,87 +171,6 @@ def commit():
         return "unknown"
     asked = subprocess.run(["git", "-C", ROOT, "rev-parse", "--short", "HEAD"], capture_output=True, text=True, timeout=60)
     return asked.stdout.strip() or "unknown"
-
-
-def rows(deployment):
-    """{tier: [service, …]} for the progress, in the order of the start."""
-    store = deployment.choices.store
-    return {"redis": REDIS, "rabbitmq": RABBITMQ, store: STORES[store], "haproxy": ["haproxy"], "migrate": ["migrate"],
-            "api": [f"api-{at + 1}" for at in range(deployment.choices.apis)],
-            "worker": [f"worker-{at + 1}" for at in range(deployment.choices.workers)], "nginx": ["nginx"]}
-
-
-def states(containers):
-    """{row: 'ready' | 'starting' | reason of the failure}. Containers of a scaled service are numbered."""
-    found, numbers = {}, {}
-    for one in sorted(containers, key=lambda one: one["name"]):
-        service = one["service"]
-        if service in ("api", "worker"):
-            numbers[service] = numbers.get(service, 0) + 1
-            service = f"{service}-{numbers[service]}"
-        if one["service"] in ONE_SHOTS:
-            state = "ready" if one["state"] == "exited" and one["exit"] == 0 else "starting"
-            if one["state"] == "exited" and one["exit"] != 0:
-                state = f"ended with exit code {one['exit']}"
-        else:
-            state = "ready" if one["state"] == "running" and one["health"] in ("healthy", None) else "starting"
-        found[service] = state
-    return found
-
-
-@contextlib.contextmanager
-def compose_up(composer, arguments):
-    """Yields the process and the file of its errors. Compose may wait for a broken container for ever, so it ends with
-    the block."""
-    with tempfile.TemporaryFile("w+", errors="replace") as errors:
-        process = subprocess.Popen([*composer.program, "up", "-d", *arguments], env=composer.environment(), stdin=subprocess.DEVNULL,
-                                   stdout=subprocess.DEVNULL, stderr=errors, start_new_session=True)
-        try:
-            yield process, errors
-        finally:
-            if process.poll() is None:
-                os.killpg(process.pid, signal.SIGKILL)  # the plugin is a child of the client
-                process.wait(timeout=60)
-
-
-def failure(deployment, containers, otherwise):
-    order = [service for tier, services in rows(deployment).items() for service in (*services, tier)]
-    found = diagnosis.suspects(containers, order)
-    return diagnosis.StartFailed("; ".join(map(diagnosis.describe, found)) or otherwise, found)
-
-
-def bring_up(deployment, composer, parts, arguments, notify=lambda part, state: None):
-    """Runs 'compose up' and waits until these parts are ready. Raises StartFailed."""
-    seen, end, crash_loops = {}, time.monotonic() + START_SECONDS, diagnosis.CrashLoops()
-    while True:
-        with compose_up(composer, arguments) as (starter, errors):
-            while True:
-                code = starter.poll()  # first, so that the states are not older than Compose's end
-                containers = composer.containers()
-                now = states(containers)
-                for part in parts:
-                    if part in now and now[part] != seen.get(part):
-                        seen[part] = now[part]
-                        notify(part, now[part] if now[part] in ("ready", "starting") else "failed")
-                if crashing := crash_loops.among(containers):
-                    raise failure(deployment, crashing, f"{crashing[0]['service']} ends again and again")
-                if code not in (None, 0):
-                    break
-                missing = [part for part in parts if now.get(part) != "ready"]
-                if code == 0 and not missing:
-                    return
-                given_up = code == 0 and any(now.get(part, "starting") != "starting" for part in missing)
-                if given_up or time.monotonic() > end:
-                    raise failure(deployment, containers, f"not healthy within {START_SECONDS} s: {', '.join(missing)}")
-                time.sleep(0.5)
-            errors.seek(0)
-            said = errors.read().strip()
-        if time.monotonic() > end or not any(words in said for words in IMPATIENT):
-            break
-        time.sleep(AGAIN_SECONDS)
-    found = failure(deployment, containers, "")
-    lines = [str(found), report.log_end("Compose's output", said.splitlines()[-5:])]
-    raise diagnosis.StartFailed("\n".join(lines) if found.containers else f"Compose failed. {lines[1]}", found.containers)
 
 
 def check_brokers(deployment, containers):
@@ -331,10 +239,13 @@ def take_down(deployment):
     compose.Compose(deployment.variables()).run("down", "--remove-orphans", "--timeout", "60")
 
 
+def given_names(options):
+    return [name for name, value in vars(options).items() if value is not None and name not in ("action", "data", "backup", "status", "at")]
+
+
 def existing(options):
     """The deployment, for an action that starts nothing."""
-    given = [name for name, value in vars(options).items() if value is not None and name not in ("action", "data", "backup", "status", "at")]
-    if given:
+    if given := given_names(options):
         name = "api" if given[0] == "apis" else given[0].replace("_", "-")
         raise compose.Unusable(f"--{name} would have no effect here; leave it out.")
     deployment = Deployment.load(options.data)
@@ -387,7 +298,7 @@ def start(options):
     composer = compose.Compose(deployment.variables())
     containers = composer.containers()
     check_ports(deployment, containers)
-    check_changes(before, deployment, containers)
+    check_changes(before, deployment, containers, repairs=set(given_names(options)) <= {"image"} and not options.at)
     check_brokers(deployment, containers)
     if deployment.is_new():
         print_conditions(deployment.choices.store)
@@ -404,7 +315,8 @@ def start_checked(deployment, before, composer, options, past):
     if before and not before.is_new() and before.choices.store != deployment.choices.store:
         print(report.store_changed(before.choices.store, deployment.data), flush=True)
         take_down(before)
-    deployment.save()
+    if not renewal.is_running(composer.containers()):
+        deployment.save()
     first = FirstStart(deployment.data)
     if deployment.is_new():
         first.begin()
@@ -415,13 +327,17 @@ def start_checked(deployment, before, composer, options, past):
         if dump:
             dumps.check(backup.Store(deployment), dump)
         build_server_image(deployment, options.image)
+        renewal.check_settings(deployment)
+        deployment.save()
         outdated.note(deployment, composer.containers())
+        renewal.remove_ended(composer)
         render.render(deployment)
         write_private(deployment.data / "compose.env", "".join(f"{name}={shlex.quote(value)}\n" for name, value in sorted(deployment.variables().items())))
         if dump:
             restore(deployment, composer, dump, past)
         start_all(deployment, composer)
         render.render_brokers(deployment)
+        renewal.apply(deployment, composer)
         check(deployment, composer)
     except diagnosis.StartFailed as failed:
         return explain(failed, deployment, options)
@@ -464,7 +380,8 @@ def main(arguments):
     except KeyboardInterrupt:
         print("\ninterrupted: what was started keeps running; ./stop.sh --docker ends it", file=sys.stderr)
         return 130
-    except (compose.Unusable, RuntimeError, ValueError, KeyError, OSError, subprocess.SubprocessError) as error:
+    except (compose.Unusable, diagnosis.StartFailed, TimedOut, RuntimeError, ValueError, KeyError, OSError,
+            subprocess.SubprocessError) as error:
         print(f"error: {error}", file=sys.stderr)
         return 1
 

@@ -145,7 +145,7 @@ def restore(deployment: Deployment, composer: Compose, file: Path, past: PastSta
         backup.fill_staging(store, migration_of(deployment), file, past)
         say("It is whole. Stopping the APIs, the workers and the cache …")
         stop_apis = partial(composer.run, "stop", "api", quiet=True)
-        start_workers = partial(composer.run, "up", "-d", "worker", quiet=True)
+        start_workers = partial(composer.run, "up", "-d", "--no-recreate", "worker", quiet=True)
         stop_workers = partial(composer.run, "stop", "worker", quiet=True)
         ask = partial(ask_broker, deployment)
         with backup.without_processes(ask, start_workers, stop_workers, say, past, stop_apis):

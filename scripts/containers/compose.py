@@ -107,6 +107,19 @@ def has_image(name):
     return subprocess.run(["docker", "image", "inspect", name], capture_output=True, timeout=60).returncode == 0
 
 
+def docker(*arguments):
+    """Returns the output. Ctrl-C waits for a stop."""
+    run = run_to_its_end if arguments[0] == "stop" else subprocess.run
+    done = run(["docker", *arguments], timeout=180, text=True, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+    if done.returncode:
+        raise RuntimeError(f"docker {arguments[0]}: {done.stderr.strip()}")
+    return done.stdout
+
+
+def image_id(name):
+    return docker("image", "inspect", "--format", "{{.Id}}", name).strip()
+
+
 def pull(name):
     """The error, or None."""
     done = subprocess.run(["docker", "pull", "-q", name], capture_output=True, text=True, timeout=1200)

@@ -94,6 +94,13 @@ class Deployment(DataDirectory):
         archive_options.require_patroni(choices.values, choices.store)
         return cls(data, choices)
 
+    def fixed_while_running(self):
+        """{option: value} of what only a stopped system can change, because Docker fixes ports and mounts."""
+        choices = self.choices
+        return {"--port": choices.port, "--redis-port": choices.redis_port, "--listen": self.front.listen,
+                "--rabbitmq-console": choices.rabbitmq_console, "--cockroach-console": choices.cockroach_console,
+                "--images": choices.images, "--archive": choices.values.get(archive_options.ARCHIVE)}
+
     def is_new(self):
         """No container was ever started here. The choices may be saved, if the image could not be built."""
         return not (self.data / "config").exists()

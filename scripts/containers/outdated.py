@@ -1,7 +1,7 @@
 """Finds the containers that run with another configuration than this release would write.
 
 A start replaces the files under running containers, which do not read them again. So it first notes what differs. That
-note holds for a container until its next start.
+note holds for a container until its next start or reload.
 """
 
 from __future__ import annotations
@@ -15,15 +15,19 @@ from cluster import configuration, redundancy
 from cluster.configuration import Differences
 from cluster.rabbitmq import RabbitMQ
 from cluster.settings import write_private
-from containers import render
-from containers.compose import Compose
+from cluster.status import of_operators_files
+from containers import compose, render
 from containers.diagnosis import Container
 from containers.layout import ONE_SHOTS, Deployment
 
 NOTES = "outdated.json"
-# Running APIs load new keys, and guards the settings of the archive.
-# The others are for the steps of a start.
-NOT_COMPARED = (render.KEYS, render.SETTINGS_FILE, "peers", "roles.sql")
+DEFINITION = "compose.yaml"
+# A start replaces the first, workers before APIs, and reloads the second. The servers wait for a stop.
+PROCESSES, PROXIES = ("worker", "api"), ("haproxy", "nginx")
+# Running APIs and guards load the first two by themselves. So they differ only until a start has written them.
+RELOADED = (render.KEYS, render.SETTINGS_FILE)
+# These are for the steps of a start.
+NOT_COMPARED = ("peers", "roles.sql")
 
 
 class Draft(Deployment):
@@ -71,18 +75,39 @@ def of_runs(deployment: Deployment, containers: list[Container], files: Differen
 def note(deployment: Deployment, containers: list[Container]) -> None:
     """Call it before the files are written."""
     if containers:
-        runs = of_runs(deployment, containers, of_files(deployment))
+        files = {name: [file for file in what if file not in RELOADED] for name, what in of_files(deployment).items()}
+        runs = of_runs(deployment, containers, files)
         write_private(deployment.data / NOTES, json.dumps(runs))
 
 
-def risks(deployment: Deployment, containers: list[Container]) -> list[redundancy.Risk]:
-    def compare() -> Differences:
-        runs = of_runs(deployment, containers, of_files(deployment))
-        definitions = Compose(deployment.variables()).definitions()
-        for one in containers:
-            if run_of(one) in runs and one["definition"] != definitions.get(one["service"]):
-                runs[run_of(one)].append("compose.yaml")
-        return {run.partition(" ")[0]: what for run, what in sorted(runs.items()) if what}
+def amend(deployment: Deployment, runs: Differences) -> None:
+    """Replaces the notes of these runs."""
+    notes = deployment.data / NOTES
+    write_private(notes, json.dumps((json.loads(notes.read_text()) if notes.exists() else {}) | runs))
 
+
+def differences(deployment: Deployment, containers: list[Container]) -> Differences:
+    """Returns what is outdated in each run: its files, its definition, and for APIs and workers the image."""
+    runs, variables = of_runs(deployment, containers, of_files(deployment)), deployment.variables()
+    definitions, image = compose.Compose(variables).definitions(), compose.image_id(variables["ARMAZEM_IMAGE"])
+    for one in containers:
+        if (what := runs.get(run_of(one))) is not None:
+            what += [DEFINITION] * (one["definition"] != definitions.get(one["service"]))
+            what += ["image"] * (one["service"] in PROCESSES and one["image"] != image)
+    return runs
+
+
+def risks(deployment: Deployment, containers: list[Container]) -> list[redundancy.Risk]:
     options = f"--docker --data {shlex.quote(str(deployment.data))}"
-    return redundancy.of_configuration(compare, f"Run ./stop.sh {options} and ./start.sh {options}")
+    start = f"Run ./start.sh {options}"
+    found: Differences = {}
+
+    def compare() -> Differences:
+        runs = sorted(differences(deployment, containers).items())
+        found.update({run.partition(" ")[0]: what for run, what in runs if what})
+        return found
+
+    of_containers = redundancy.of_configuration(compare, start)
+    if not all(name in PROCESSES or (name in PROXIES and DEFINITION not in what) for name, what in found.items()):
+        of_containers = redundancy.of_configuration(lambda: found, f"Run ./stop.sh {options} and ./start.sh {options}")
+    return of_containers + of_operators_files(deployment.choices, deployment.front, start)

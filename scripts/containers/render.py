@@ -150,12 +150,6 @@ def _keys(deployment):
     return copies
 
 
-def has_new_password(deployment):
-    """Running APIs keep the password that they read at their start."""
-    file, copy = deployment.choices.values.get(operator_settings.PASSWORD_FILE), _config(deployment, "api") / "redis-password"
-    return bool(file) and copy.exists() and copy.read_bytes() != Path(file).read_bytes()
-
-
 def _pem(deployment, service):
     """The path of certificate and key in the container."""
     if deployment.front.tls:

@@ -78,7 +78,7 @@ class Machine(Cluster):
         name = self.settings.host.name
         remedy = f"Run on {name}: armazem-cluster restart"
         risks = redundancy.of_configuration(self.differences, remedy, f"configuration of {name}")
-        return risks + self.store.left_to_operator()
+        return risks + self.store.left_to_operator() + self.settings.front.risks("Make new bundles, and start them")
 
     def connect(self, seconds: float, say: Callable[[str], None]) -> None:
         """Every start begins here. It starts the link, and learns from the others whether this machine founds, joins or

@@ -6,7 +6,6 @@ other machines with servers are used while it is unavailable.
 
 from __future__ import annotations
 
-import contextlib
 import http.client
 import os
 import pwd
@@ -66,9 +65,9 @@ class OwnProcess(Process):
     def chosen(self) -> dict[str, str]:
         return super().chosen() | {setting: str(self.home / name) for setting, name in self.credentials().items()}
 
-    def files(self) -> dict[Path, str]:
-        read_once = [name for name in self.credentials().values() if name != KEYS]
-        return super().files() | {self.home / name: self.settings.bundle.files[name] for name in read_once}
+    def read_once(self) -> dict[Path, str]:
+        names = [name for name in self.credentials().values() if name != KEYS]
+        return {self.home / name: self.settings.bundle.files[name] for name in names}
 
     def write_keys(self) -> None:
         """A running API loads them at once."""
@@ -81,10 +80,7 @@ class OwnProcess(Process):
         super().prepare()
 
     def note(self) -> str:
-        with contextlib.suppress(OSError):
-            if not Path(f"/proc/{self.daemon.running()}/exe").samefile(binary()):
-                return "ok, but not the installed program: armazem-cluster restart"
-        return "ok"
+        return "ok, but not the installed program: armazem-cluster restart" if self.has_other_program() else "ok"
 
 
 class Entrance(Nginx):

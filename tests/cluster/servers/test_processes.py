@@ -119,15 +119,15 @@ def test_a_killed_api_comes_back_alone(cluster):
     assert (cluster.components["api-2"].daemon.running(), cluster.components["nginx"].daemon.running()) == (other, edge)
 
 
-def test_another_size_is_refused_while_it_runs(cluster):
+def test_another_port_is_refused_while_it_runs_and_another_size_is_not(cluster):
     cluster.start("api-1")
+    with pytest.raises(ValueError, match="--port cannot change.*stop it first"):
+        Cluster.make(cluster.settings.data, port=cluster.settings.ports.base + 1).start("api")
     larger = Cluster.make(cluster.settings.data, apis=3)
-    with pytest.raises(ValueError, match="stop it first"):
-        larger.start("api")
-    cluster.stop()
     larger.start("api")
     assert larger.is_running("api-3")
-    larger.stop()
+    cluster.stop()
+    assert not larger.is_running("api-3"), "a stop also ends the processes beyond the chosen number"
 
 
 def test_what_never_gets_ready_fails_in_time(cluster):

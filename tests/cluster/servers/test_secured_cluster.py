@@ -14,7 +14,7 @@ def test_every_setting_has_its_effect_and_is_remembered(scratch, tmp_path):
         said = shell.succeeds(" ".join([first, *front.options]), ARMAZEM_API_KEY=front.key)
         assert "check passed" in said and f"https://{LISTEN}:{base}/store" in said, said
         assert is_free(base) and is_free(redis_port)
-        assert "stop it first" in shell.fails(f"./start.sh --cluster {data} --keys none")
+        assert "stop it first" in shell.fails(f"./start.sh --cluster {data} --listen 127.0.0.1")
         shell.succeeds(f"./stop.sh {data} api nginx")
         shell.succeeds(f"./start.sh --cluster {data}")
         front.prove(base, redis_port)

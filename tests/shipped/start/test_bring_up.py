@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from containers import __main__ as containers
+from containers import starting
 from containers.diagnosis import StartFailed
 from containers.layout import Choices, Deployment
 
@@ -32,7 +32,7 @@ class Composer:
 def bring_up(tmp_path, monkeypatch):
     monkeypatch.setattr("time.sleep", lambda seconds: os.sched_yield())
     deployment = Deployment(tmp_path, Choices())
-    return lambda words, calls: containers.bring_up(deployment, Composer(tmp_path, words, calls), ["rabbitmq-1"], [])
+    return lambda words, calls: starting.bring_up(deployment, Composer(tmp_path, words, calls), ["rabbitmq-1"], [])
 
 
 def test_a_slow_broker_gets_the_whole_time_of_the_start(bring_up, tmp_path):
@@ -41,7 +41,7 @@ def test_a_slow_broker_gets_the_whole_time_of_the_start(bring_up, tmp_path):
 
 
 def test_the_broker_is_named_when_this_time_is_over(bring_up, monkeypatch):
-    monkeypatch.setattr(containers, "START_SECONDS", 0)
+    monkeypatch.setattr(starting, "START_SECONDS", 0)
     with pytest.raises(StartFailed, match="rabbitmq-1 is not healthy"):
         bring_up("Container 1234 is unhealthy.", sys.maxsize)
 

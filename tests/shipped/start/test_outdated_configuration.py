@@ -99,8 +99,9 @@ def test_a_container_is_outdated_until_it_has_started_again(
 ) -> None:
     deployment = Deployment(tmp_path / "data", Choices(net="10.0.0", store=store))
     definitions = dict.fromkeys(deployment.services(), "first")
-    monkeypatch.setattr(outdated, "Compose", lambda _: SimpleNamespace(definitions=lambda: definitions))
-    running = {"state": "running", "started": "Monday", "definition": "first"}
+    monkeypatch.setattr(outdated.compose, "Compose", lambda _: SimpleNamespace(definitions=lambda: definitions))
+    monkeypatch.setattr(outdated.compose, "image_id", lambda _: "built")
+    running = {"state": "running", "started": "Monday", "definition": "first", "image": "built"}
     containers = {name: {"service": name, **running} for name in deployment.services()}
 
     def start() -> None:
@@ -121,6 +122,6 @@ def test_a_container_is_outdated_until_it_has_started_again(
     containers["redis-1"]["definition"] = "second"
     for _ in range(2):
         start()
-        assert "degraded: configuration: it is outdated in haproxy (haproxy.cfg)." in verdict()
+        assert "degraded: configuration: it is outdated in haproxy (haproxy.cfg). Run ./start.sh" in verdict()
     containers["haproxy"]["started"] = "Tuesday"
     assert verdict() == ""
