@@ -99,7 +99,7 @@ x-redis: &redis
 
 x-rabbitmq: &rabbitmq
   <<: *service
-  image: "${RABBITMQ_IMAGE:-rabbitmq:4.3.5-management}"
+  image: "${RABBITMQ_IMAGE:-rabbitmq:4.3-management}"
   command: [sh, /etc/armazem/start-node.sh]
   healthcheck: {test: [CMD-SHELL, "! ls /var/lib/rabbitmq/mnesia/returning.* 2>/dev/null && bash /etc/armazem/health.sh 5672"], interval: 5s, timeout: 20s, retries: 12, start_period: 540s}
   cpus: 2
@@ -166,7 +166,7 @@ services:
 
   nginx:
     <<: *service
-    image: "${NGINX_IMAGE:-nginx:1.30.4}"
+    image: "${NGINX_IMAGE:-nginx:1.30}"
     entrypoint: [nginx, -e, stderr, -c, /etc/armazem/nginx.conf]
     stop_signal: SIGQUIT
     stop_grace_period: 15s

@@ -12,7 +12,7 @@ x-setup: &setup
     - cockroach-3:/armazem/cockroach-3
 
 x-cockroach: &cockroach
-  image: "${COCKROACH_IMAGE:-cockroachdb/cockroach:v25.4.11}"
+  image: "${COCKROACH_IMAGE:-cockroachdb/cockroach:latest-v25.4}"
   environment: {HOME: /tmp}
   tmpfs: ["/tmp:mode=1777"]
   cpus: 2

@@ -15,7 +15,7 @@ SETTINGS_FILES = ("cluster.json", "deployment.json")
 # These are all names that a native cluster or the containers have ever made in their folder.
 OWN_NAME = re.compile(
     r"((api|worker|redis|rabbitmq|etcd|postgres|cockroach)-\d+|epmd|haproxy|nginx|migrate|rabbitmq|postgres|cockroach"
-    r"|secrets|pids|logs|lock|config|unchecked|server-path|rabbitmq-founded|postgres-locks|archive-reading"
+    r"|secrets|pids|logs|lock|config|unchecked|server-path|rabbitmq-founded|postgres-locks|archive-reading|engine-probe"
     r"|cluster\.json|deployment\.json|outdated\.json|compose\.env|restore\.lock)(\.new)?"
 )
 # A new file system has the first, and an interrupted --at leaves the second.

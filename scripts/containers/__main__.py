@@ -2,7 +2,6 @@
 import argparse
 import contextlib
 import shlex
-import shutil
 import socket
 import subprocess
 import sys
@@ -14,10 +13,10 @@ from cluster.archive import options as archive_options
 from cluster.archive import restoring, times
 from cluster.archive import state as archive_state
 from cluster.progress import Progress
-from cluster.settings import ROOT, changed, write_private
+from cluster.settings import changed, write_private
 from cluster.status import print_conditions
 from cluster.waiting import TimedOut
-from containers import archive, backup, compose, diagnosis, needs, outdated, render, renewal, status, tools
+from containers import archive, backup, compose, diagnosis, images, needs, outdated, render, renewal, status, tools
 from containers.layout import ETCD, ONE_SHOTS, RABBITMQ, REDIS, STORES, Deployment, default_data, free_net
 from containers.starting import bring_up, rows
 from first_start import report
@@ -123,54 +122,6 @@ def check_changes(before, deployment, containers, repairs):
             start_all(before, compose.Compose(before.variables()))
         raise compose.Unusable(f"to change {options[0]}, stop the system first; the data stays: "
                                f"./stop.sh --docker --data {shlex.quote(str(deployment.data))}")
-
-
-def get_images(deployment):
-    of_store = f"{deployment.choices.store.upper()}_IMAGE"
-    unwanted = {"BASE_IMAGE", "MICROMAMBA_IMAGE", "COCKROACH_IMAGE", "POSTGRES_IMAGE"} - {of_store}
-    for variable, name in deployment.images().items():
-        if variable in unwanted or compose.has_image(name):
-            continue
-        print(f"  pulling {name} …", flush=True)
-        if why := compose.pull(name):
-            text = (f"the image {name} is not here and cannot be pulled: {why}\n"
-                    "Other images can be named in a file like deploy/images.env: --images FILE.")
-            raise diagnosis.StartFailed(text, []) if variable == of_store else compose.Unusable(text)
-
-
-def build(deployment, what, variable, *arguments):
-    print(f"  building the image of {what} (some minutes the first time) …", flush=True)
-    done = subprocess.run(["docker", "build", "-q", "-t", deployment.variables()[variable],
-                           "--build-arg", f"BASE={deployment.images()['BASE_IMAGE']}", *arguments], timeout=3600)
-    if done.returncode:
-        raise compose.Unusable(f"the image of {what} could not be built: see above")
-
-
-def build_store_image(deployment):
-    # Only once, because a new image would make Compose restart all nodes of the store together.
-    if deployment.choices.store != "patroni":
-        return
-    is_missing = not compose.has_image(deployment.variables()["PATRONI_IMAGE"])
-    if is_missing or (archive_options.is_set(deployment.choices.values) and archive.image_lacks_pgbackrest(deployment)):
-        build(deployment, "PostgreSQL with Patroni", "PATRONI_IMAGE", ROOT / "deploy/postgres")
-
-
-def build_server_image(deployment, ready):
-    if ready:
-        subprocess.run(["docker", "tag", ready, deployment.variables()["ARMAZEM_IMAGE"]], check=True, timeout=60)
-        return
-    version = next(line.split()[2] for line in (ROOT / "CMakeLists.txt").read_text().splitlines() if line.startswith("project("))
-    micromamba = deployment.images().get("MICROMAMBA_IMAGE")  # The Dockerfile has a default.
-    own_tools = ["--build-arg", f"MICROMAMBA={micromamba}"] if micromamba else []
-    build(deployment, "armazem", "ARMAZEM_IMAGE", "-f", ROOT / "deploy/Dockerfile", "--build-arg", f"VERSION={version}",
-          "--build-arg", f"COMMIT={commit()}", *own_tools, ROOT)
-
-
-def commit():
-    if shutil.which("git") is None:
-        return "unknown"
-    asked = subprocess.run(["git", "-C", ROOT, "rev-parse", "--short", "HEAD"], capture_output=True, text=True, timeout=60)
-    return asked.stdout.strip() or "unknown"
 
 
 def check_brokers(deployment, containers):
@@ -304,7 +255,7 @@ def start(options):
         print_conditions(deployment.choices.store)
     if options.at or archive_options.is_set(deployment.choices.values):
         tool = archive.Tool(deployment)
-        build_store_image(deployment)
+        images.build_store_image(deployment, renews=not renewal.is_running(containers))
         restoring.check_before_start(tool, before.choices.values if before else {}, bool(options.at))
     with restoring.past_state(tool, at, archive.running_store(deployment)) if options.at else contextlib.nullcontext() as past:
         return start_checked(deployment, before, composer, options, past)
@@ -315,18 +266,21 @@ def start_checked(deployment, before, composer, options, past):
     if before and not before.is_new() and before.choices.store != deployment.choices.store:
         print(report.store_changed(before.choices.store, deployment.data), flush=True)
         take_down(before)
-    if not renewal.is_running(composer.containers()):
+    is_stopped = not renewal.is_running(composer.containers())
+    if is_stopped:
         deployment.save()
     first = FirstStart(deployment.data)
     if deployment.is_new():
         first.begin()
     first.attempt()
     try:
-        get_images(deployment)
-        build_store_image(deployment)
+        images.get_images(deployment, renews=is_stopped)
+        if is_stopped:
+            images.require_fitting_engine(deployment)
+        images.build_store_image(deployment, renews=is_stopped)
         if dump:
             dumps.check(backup.Store(deployment), dump)
-        build_server_image(deployment, options.image)
+        images.build_server_image(deployment, options.image)
         renewal.check_settings(deployment)
         deployment.save()
         outdated.note(deployment, composer.containers())
@@ -356,18 +310,18 @@ def stop(options):
     compose.engine()
     if options.wipe:
         own_files.allow_cancel(f"Removing the system in {options.data}, with all its data.")
-    images = list(map(deployment.variables().get, ("ARMAZEM_IMAGE", "PATRONI_IMAGE")))
+    built = list(map(deployment.variables().get, ("ARMAZEM_IMAGE", "PATRONI_IMAGE")))
     try:
         compose.Compose(deployment.variables()).containers()
     except copies.RunsElsewhere as elsewhere:
         print(elsewhere.fact)
-        images = []
+        built = []
     else:
         archive.send_last_writes(deployment)
         take_down(deployment)
     if options.wipe:
         print(own_files.remove(deployment.data))
-        for image in filter(compose.has_image, images):
+        for image in filter(compose.has_image, built):
             subprocess.run(["docker", "image", "rm", image], check=True, stdout=subprocess.DEVNULL, timeout=120)
             print(f"removed the image {image}")
     return 0

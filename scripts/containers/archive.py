@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import subprocess
 from dataclasses import asdict
 from pathlib import Path
 from typing import Any
@@ -45,13 +44,6 @@ class Tool(tool.Tool):
         place = asdict(render.archive_in_container(self.deployment))
         request = {"place": place, "scratch": "/work", "programs": "/usr/local/lib/postgresql", "user": ""}
         return [*command, "python3", "-B", "-m", "guard.archive"], dict(os.environ), request
-
-
-def image_lacks_pgbackrest(deployment: Deployment) -> bool:
-    """An image that a release before 0.5.0 has built does."""
-    command = [*tools.command(deployment, "PATRONI_IMAGE", connects=False), "pgbackrest", "version"]
-    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, timeout=120, check=False)
-    return done.returncode == 127
 
 
 def running_store(deployment: Deployment) -> Store | None:

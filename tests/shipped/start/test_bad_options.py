@@ -21,6 +21,7 @@ case "$1 $2" in
   "info --format") {info} ;;
   "compose version") exit {compose} ;;
   "image inspect") case $3 in $MISSING_IMAGE) exit 1 ;; esac ;;
+  "run --rm") {run} ;;
   "network ls" | "ps -aq" | "compose down") ;;
   *) echo "reached docker $1"; exit 1 ;;
 esac
@@ -36,9 +37,9 @@ def start(tmp_path):
         (programs / name).symlink_to(program)
     (programs / "python3").symlink_to(os.path.realpath(sys.executable))
 
-    def run(*options, info=None, compose=0):
+    def run(*options, info=None, compose=0, container="true"):
         if info:
-            (programs / "docker").write_text(DOCKER.format(info=info, compose=compose))
+            (programs / "docker").write_text(DOCKER.format(info=info, compose=compose, run=container))
             (programs / "docker").chmod(0o755)
         command = [ROOT / "start.sh", *map(str, options), "--data", tmp_path / "data"]
         done = subprocess.run(command, env={"PATH": programs}, capture_output=True, text=True, timeout=60, check=False)
@@ -124,6 +125,18 @@ def test_a_port_of_the_native_cluster_is_taken(start, tmp_path):
 def test_a_machine_without_ip_and_git_gets_to_the_build(start, free_ports):
     text = start("--docker", *words(free_ports), info=machine())
     assert "reached docker build" in text and "the image of armazem could not be built" in text, text
+
+
+def test_an_engine_that_cannot_run_our_containers_is_found_before_the_build(start, free_ports):
+    text = start("--docker", *words(free_ports), info=machine(), container="echo operation not permitted; exit 1")
+    assert "cannot read a file" in text and "operation not permitted" in text and "docker build" not in text, text
+
+
+def test_a_stopped_system_pulls_its_images_and_goes_on_without_a_registry(start, free_ports, tmp_path):
+    text = start("--docker", *words(free_ports), info=machine())
+    assert text.count("pulling") == 1 and "keeping the images that are here" in text and "docker build" in text, text
+    shutil.copy(ROOT / "deploy/images.env", tmp_path / "own.env")
+    assert "pulling" not in start("--docker", "--images", tmp_path / "own.env", info=machine())
 
 
 def test_the_store_can_be_changed_after_a_failed_build(start, free_ports):
