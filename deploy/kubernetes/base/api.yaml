@@ -47,12 +47,15 @@ spec:
           args: [serve, --config, /etc/armazem/armazem.toml]
           ports:
             - {name: http, containerPort: 8000}
+            - {name: redis, containerPort: 6379}
             - {name: admin, containerPort: 9100}
           envFrom:
             - configMapRef: {name: armazem-settings}
           env:
             - name: ARMAZEM_PORT
               value: "8000"
+            - name: ARMAZEM_REDIS_PORT
+              value: "6379"
             # Metrics and pages, with the same API keys, on a port that no Service or Ingress publishes.
             - name: ARMAZEM_ADMIN_LISTEN
               value: 0.0.0.0:9100
@@ -118,6 +121,7 @@ spec:
     app.kubernetes.io/name: armazem-api
   ports:
     - {name: http, port: 80, targetPort: http}
+    - {name: redis, port: 6379, targetPort: redis}
 ---
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler

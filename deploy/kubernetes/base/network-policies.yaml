@@ -21,6 +21,10 @@ spec:
       ports:
         - {port: 8000}
     - from:
+        - namespaceSelector: {matchLabels: {armazem-redis-client: "true"}}
+      ports:
+        - {port: 6379}
+    - from:
         - namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}
       ports:
         - {port: 9100}

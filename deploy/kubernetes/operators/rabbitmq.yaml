@@ -5,6 +5,8 @@ metadata:
   name: armazem-rabbitmq
 spec:
   replicas: 3
+  # Without this line, some operators install 4.2.6, where workers may not look at a queue.
+  image: rabbitmq:4.3-management
   # Time to hand over the leaders of queues. The operator's default is a week.
   terminationGracePeriodSeconds: 300
   persistence:
@@ -31,3 +33,21 @@ spec:
       raft.wal_max_size_bytes = 4194304
     advancedConfig: |
       [{rabbit, [{quorum_wal_max_size_bytes, 4194304}, {consumer_disconnected_timeout, 5000}]}].
+    # A node ends at a failed write, instead of losing messages (deploy/rabbitmq/fail_stop.erl).
+    envConfig: |
+      RABBITMQ_NODE_ONLY=1
+      SERVER_START_ARGS='-eval {ok,M,B}=compile:file("/etc/rabbitmq/fail_stop.erl",[binary,report]),code:load_binary(M,"",B),M:install() -s rabbit boot'
+  override:
+    statefulSet:
+      spec:
+        template:
+          spec:
+            containers:
+              - name: rabbitmq
+                # Each new pod gets the fixes of the series.
+                imagePullPolicy: Always
+                volumeMounts:
+                  - {name: fail-stop, mountPath: /etc/rabbitmq/fail_stop.erl, subPath: fail_stop.erl, readOnly: true}
+            volumes:
+              # README.md creates it. The pods wait for it.
+              - {name: fail-stop, configMap: {name: armazem-fail-stop}}

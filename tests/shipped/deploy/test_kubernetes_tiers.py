@@ -65,3 +65,26 @@ def test_the_slot_of_an_absent_standby_cannot_fill_the_volume_of_the_log():
     kept = spec["postgresql"]["parameters"]["max_slot_wal_keep_size"]
     assert 0 < int(kept.removesuffix("GB")) <= int(spec["walStorage"]["size"].removesuffix("Gi")) / 2
     assert f"{kept.removesuffix('GB')} GiB of log" in README
+
+
+def test_the_brokers_have_the_version_and_the_protection_of_all_others():
+    spec = of_kind(objects(OPERATORS), "RabbitmqCluster")["armazem-rabbitmq"]["spec"]
+    assert f"RABBITMQ_IMAGE={spec['image']}\n" in (ROOT / "deploy/images.env").read_text()
+    lines = spec["rabbitmq"]["envConfig"]
+    assert f"```sh\n{lines}```" in (ROOT / "docs/cluster/own-servers.md").read_text()
+    pod = spec["override"]["statefulSet"]["spec"]["template"]["spec"]
+    [mount], [volume] = pod["containers"][0]["volumeMounts"], pod["volumes"]
+    assert f'"{mount["mountPath"]}"' in lines and mount["name"] == volume["name"]
+    assert f"configmap {volume['configMap']['name']} --from-file=deploy/rabbitmq/{mount['subPath']}\n" in README
+
+
+def test_the_redis_port_leads_to_the_apis_from_the_namespaces_of_the_readme():
+    found = objects(BASE)
+    [api] = of_kind(found, "Deployment")["armazem-api"]["spec"]["template"]["spec"]["containers"]
+    assert {"name": "ARMAZEM_REDIS_PORT", "value": "6379"} in api["env"]
+    assert {"name": "redis", "containerPort": 6379} in api["ports"]
+    assert 6379 in [port["port"] for port in of_kind(found, "Service")["armazem-api"]["spec"]["ports"]]
+    rules = of_kind(found, "NetworkPolicy")["armazem-api"]["spec"]["ingress"]
+    [[source]] = [rule["from"] for rule in rules if rule["ports"] == [{"port": 6379}]]
+    [(label, value)] = source["namespaceSelector"]["matchLabels"].items()
+    assert f"kubectl label namespace shop {label}={value}\n" in README

@@ -35,7 +35,15 @@ type rabbitmqCluster struct {
 	Rabbitmq struct {
 		AdditionalConfig string `json:"additionalConfig,omitempty"`
 		AdvancedConfig   string `json:"advancedConfig,omitempty"`
+		EnvConfig        string `json:"envConfig,omitempty"`
 	} `json:"rabbitmq,omitempty"`
+	Override struct {
+		StatefulSet struct {
+			Spec struct {
+				Template corev1.PodTemplateSpec `json:"template"`
+			} `json:"spec"`
+		} `json:"statefulSet"`
+	} `json:"override,omitempty"`
 }
 
 type postgresCluster struct {
