@@ -7,18 +7,19 @@ import signal
 import sys
 
 from arguments import Parser, add_spelling, host_names, not_empty, or_none, path
-from cluster import backup, checksums, cockroach, copies, dumps, operator_settings, output, own_files, server_path
+from cluster import checksums, cockroach, commands, copies, dumps, operator_settings, output, own_files, server_path
 from cluster.archive import options as archive_options
 from cluster.archive import restoring, times
 from cluster.archive import state as archive_state
-from cluster.archive.tool import Tool
 from cluster.armazem import binary
 from cluster.cluster import SQL_STORES, Cluster, NeedsStop, StartFailed, require_ports
+from cluster.commands import say
+from cluster.native import Processes
 from cluster.patroni import Etcd
 from cluster.ports import DEFAULT_BASE, DEFAULT_NGINX, NODES_MAX, SPAN, PortTaken, ephemeral_low
 from cluster.progress import Progress
 from cluster.settings import SYSTEM_DATA, Settings, default_data, wanted_values
-from cluster.status import dead_letters, outdated, print_redis_port, print_status, print_welcome
+from cluster.status import dead_letters, outdated, print_redis_port, print_table, print_welcome, table_of
 from cluster.waiting import TimedOut
 from first_start import report
 from first_start.check import CheckFailed
@@ -130,10 +131,9 @@ def start(options):
     if options.status or options.rolling_restart or options.enable_checksums:
         server_path.recall(options.data)
     if options.status:
-        cluster = Cluster.load(options.data)
-        if cluster is None:
-            return fail(f"no cluster was ever started in {options.data}")
-        code = print_status(cluster, names)
+        cluster = existing(options)
+        # With names, it says nothing about the cluster as a whole.
+        code = int(not print_table(table_of(cluster.select(names)))) if names else commands.print_status(Processes(cluster))
         print_redis_port(cluster)
         return code
     if options.rolling_restart:
@@ -143,7 +143,8 @@ def start(options):
     if options.only and (options.backup or options.restore):
         return fail("--backup and --restore concern the whole cluster; leave out --only.")
     if options.backup:
-        return back_up(options)
+        commands.back_up(Processes(existing(options)), options.backup.absolute())
+        return 0
     cluster = Cluster.make(options.data, **choices, options=given)
     own_files.require_own_or_empty(Settings.file_of(options.data))
     cluster.settings.front.require_address()
@@ -156,11 +157,10 @@ def start(options):
     elif before.settings.ports.base != cluster.settings.ports.base:
         require_no_peers(before)
     if options.restore:
-        server = backup.any_server(cluster)
+        server = Processes(cluster).reader()
         if not options.check_options:  # PostgreSQL's programs may not be installed yet
             dumps.check(server, options.restore.absolute())
-    place = cluster.settings.archive()
-    tool = Tool(cluster.settings.data, place) if options.at or place.is_set else None
+    tool = Processes(cluster).archive() if options.at or cluster.settings.archive().is_set else None
     if options.check_options:
         return 0
     if cluster.settings.choices.values and any(name.startswith(("api-", "worker-")) for name in wanted):
@@ -180,7 +180,7 @@ def start(options):
         restoring.check_before_start(tool, before.settings.choices.values if before else {}, bool(options.at))
     with restoring.past_state(tool, at, cluster.patroni_primary()) if options.at else contextlib.nullcontext() as past:
         if past:
-            dumps.check(backup.any_server(cluster), past.file)
+            dumps.check(Processes(cluster).reader(), past.file)
         return bring_up(cluster, before, names, options, past)
 
 
@@ -208,7 +208,7 @@ def bring_up(cluster, before, names, options, past):
         first.attempt()
     try:
         if options.restore or past:
-            backup.restore(cluster, past.file if past else options.restore.absolute(), tell, past)
+            commands.restore(Processes(cluster), past.file if past else options.restore.absolute(), past)
             if first.needs_check():
                 first.stores_writes()
         with Progress(progress_rows(cluster, wanted)) as progress:
@@ -231,39 +231,29 @@ def bring_up(cluster, before, names, options, past):
     return 0
 
 
-def tell(text):
-    print(text, flush=True)
-
-
-def back_up(options):
-    cluster = Cluster.load(options.data)
-    if cluster is None:
-        return fail(f"no cluster was ever started in {options.data}")
-    backup.back_up(cluster, options.backup.absolute(), tell)
-    return 0
+def existing(options):
+    if cluster := Cluster.load(options.data):
+        return cluster
+    raise ValueError(f"no cluster was ever started in {options.data}")
 
 
 def back_up_from_archive(options, given, names, at):
     """It needs no cluster, and remembers no option."""
     if idle := [name for name in names if name not in (archive_options.ARCHIVE, archive_options.CREDENTIALS, "config")]:
         return fail(f"--{idle[0]} would have no effect here; leave it out.")
-    cluster = Cluster.make(options.data, options=given)
-    tool = Tool(cluster.settings.data, cluster.settings.archive())
-    restoring.write_backup(tool, at, cluster.patroni_primary(), backup.any_server(cluster), options.backup.absolute())
+    commands.back_up_from_archive(Processes(Cluster.make(options.data, options=given)), at, options.backup.absolute())
     return 0
 
 
 def enable_checksums(options):
-    cluster = Cluster.load(options.data)
-    if cluster is None:
-        return fail(f"no cluster was ever started in {options.data}")
+    cluster = existing(options)
     if options.only:
         return fail("--enable-checksums concerns all nodes; leave out --only.")
     if options.check_options:
         return 0
     try:
         with cluster.locked():
-            checksums.enable(cluster, tell)
+            checksums.enable(cluster, say)
     except StartFailed as failed:
         return explain(failed, options.data)
     return 0
@@ -284,16 +274,14 @@ def offer_patroni(cluster):
                  "--hosts": choices.hosts or "none", "--queue-when": choices.queue_when or "always",
                  "--redis-port": choices.redis_port or "none"}
         words = [str(word) for pair in saved.items() for word in pair] + operator_settings.as_words(choices.config, choices.options)
-        commands = report.Commands(["./start.sh", "--cluster", "--sql", "patroni"], ["./stop.sh"], settings.data, default_data(),
-                                   unsaved=[], saved=words)
-        print(commands.for_patroni(FirstStart(settings.data).has_failed()), file=sys.stderr)
+        advice = report.Commands(["./start.sh", "--cluster", "--sql", "patroni"], ["./stop.sh"], settings.data, default_data(),
+                                 unsaved=[], saved=words)
+        print(advice.for_patroni(FirstStart(settings.data).has_failed()), file=sys.stderr)
     return 1
 
 
 def restart(options):
-    cluster = Cluster.load(options.data)
-    if cluster is None:
-        return fail(f"no cluster was ever started in {options.data}")
+    cluster = existing(options)
     if options.only:
         return fail("--rolling-restart concerns the whole cluster; leave out --only.")
     choices = cluster.settings.choices

@@ -1,4 +1,4 @@
-"""./start.sh --cluster --backup and --restore, and the steps that several machines and the containers share with it.
+"""The steps of a backup and of a restore. commands.py has their order.
 
 A restore fills a second database while the service runs. Only when that one has proved whole do the two swap their
 names, in one transaction. So an error or an interruption at any moment leaves either the old data or the new. Queued
@@ -51,16 +51,15 @@ ONLY_POSTGRES = (
 )
 
 
+class StillServing(RuntimeError):
+    """A restore has found a process that the operator must stop."""
+
+
 def store_of(cluster: Cluster) -> PostgresTier:
     tier = cluster.tiers["sql"]
     if not isinstance(tier, PostgresTier):
         raise ValueError(ONLY_POSTGRES)
     return tier
-
-
-def any_server(cluster: Cluster) -> Postgres:
-    """For its programs; it need not run."""
-    return next(part for part in store_of(cluster).components if isinstance(part, Postgres))
 
 
 def primary(cluster: Cluster) -> Postgres:
@@ -178,7 +177,7 @@ def without_processes(
     stop_workers: Callable[[], None],
     say: Say,
     past: PastState | None,
-    stop_apis: Callable[[], object] = lambda: None,
+    stop_apis: Callable[[], None],
 ) -> Iterator[None]:
     """No API may run after `stop_apis`. The block swaps the databases. Before it, the queue has no write that this undoes."""
     undoes = past is not None and not past.is_newest
@@ -189,6 +188,8 @@ def without_processes(
         if has_rest:
             set_queued_writes_aside(ask, say)
         yield
+    except StillServing:
+        raise
     except BaseException:
         say("The APIs are stopped. Repeat the command, or start without a restore to keep the present data.")
         raise
@@ -203,17 +204,6 @@ def wait_for_empty_queue(count_messages: Queued, say: Say, status_command: str) 
     except TimedOut as late:
         raise RuntimeError(f"no backup was written: {late}; see {status_command}.") from None
     say("The queue is empty.")
-
-
-def back_up(cluster: Cluster, file: Path, say: Say) -> None:
-    store_of(cluster)
-    dumps.require_new(file)
-    primary(cluster)
-    if not any(part.running() for part in cluster.tiers["api"].components):
-        if not any(part.running() for part in cluster.tiers["worker"].components):
-            raise RuntimeError(f"{NO_WORKER}; start the workers with --only worker.")
-        wait_for_empty_queue(partial(queued, cluster), say, "./start.sh --cluster --status")
-    write_backup(partial(queued, cluster), partial(primary, cluster), nodes_of(cluster), file, say)
 
 
 def nodes_of(cluster: Cluster) -> dict[str, dumps.Server]:
@@ -305,25 +295,6 @@ def swap(server: dumps.Server, kept_as: str, also: str = "") -> None:
         f"BEGIN; ALTER DATABASE {DATABASE} RENAME TO {kept_as}; ALTER DATABASE {STAGING} RENAME TO {DATABASE};"
         f"{also} COMMIT;"
     )
-
-
-def restore(cluster: Cluster, file: Path, say: Say, past: PastState | None = None) -> None:
-    """The caller has checked the file, and starts the cluster afterwards."""
-    with cluster.locked():
-        cluster.start("sql", *(["rabbitmq"] if past else []))
-        server = primary(cluster)
-        if not restoring.confirm(server, file, past):
-            return
-        say(f"Loading {past or file} into a second database …")
-        fill_staging(server, migration_of(cluster, server), file, past)
-        say("It is whole. Stopping the APIs, the workers and the cache …")
-        # Redis keeps nothing on disk, so it returns without the values that the store no longer has. Watches end with
-        # their API. When they resume, the change log tells whether they have seen changes that are now undone.
-        stop_apis = partial(cluster.stop, "api", say=say)
-        start_workers = partial(cluster.start, "redis", "haproxy", "worker")
-        stop_workers = partial(cluster.stop, "worker", "redis", say=say)
-        with without_processes(partial(ask_broker, cluster), start_workers, stop_workers, say, past, stop_apis):
-            swap_in(primary(cluster), say, past)
 
 
 def swap_in(server: dumps.Server, say: Say, past: PastState | None = None) -> None:

@@ -1,4 +1,4 @@
-"""PostgreSQL's data checksums: what the status says of them, and turning them on in a cluster that has none.
+"""Turns PostgreSQL's data checksums on, in a cluster that has none.
 
 pg_rewind copies the primary's control file, but only some of its pages. On a node without checksums, all other pages
 would then count as damaged. So Patroni may not rewind while the nodes differ, and copies a former primary anew instead.
@@ -6,43 +6,21 @@ would then count as damaged. So Patroni may not rewind while the nodes differ, a
 
 from __future__ import annotations
 
-import contextlib
 import subprocess
-from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING
+from collections.abc import Callable
 
+from cluster.cluster import Cluster
 from cluster.component import base_environment
-from cluster.dumps import Server
 from cluster.guard.calls import Patroni
-from cluster.guard.damaged_pages import DAMAGED, HAS_FAILURES
+from cluster.page_risks import ARE_ON
 from cluster.patroni import PatroniTier
 from cluster.postgres import Postgres, PostgresTier
-from cluster.redundancy import Risk
-from cluster.spare_standby import FAILURES, has_session, holds
+from cluster.spare_standby import holds
 from cluster.waiting import TimedOut, until_well
 
-if TYPE_CHECKING:
-    from cluster.cluster import Cluster
-
-GUIDE = "docs/cluster/disks.md"
-ARE_ON = "current_setting('data_checksums') = 'on'"
-STATE = f"SELECT {ARE_ON}, {HAS_FAILURES} OR {has_session(DAMAGED)}"
 # Patroni's settings keep the earlier use_pg_rewind under this name, because another machine may have to restore it.
 EARLIER_REWIND = "armazem_earlier_rewind"
 CONVERSION_SECONDS_MAX = 24 * 3600
-
-
-def risks(nodes: Mapping[str, Server]) -> list[Risk]:
-    """The doctor may see only the primary. Other checks report a node that does not answer."""
-    found = []
-    for name, node in nodes.items():
-        with contextlib.suppress(*FAILURES):
-            are_on, is_damaged = (word == "t" for word in node.sql(STATE).strip().split("|"))
-            if is_damaged:
-                found.append(Risk("degraded", name, "it has read damaged pages", f"Rebuild it: {GUIDE}"))
-            if not are_on:
-                found.append(Risk("note", name, "it has no checksums", f"Turn them on: {GUIDE}", is_by_design=True))
-    return found
 
 
 def convert(node: Postgres) -> None:

@@ -5,7 +5,7 @@ import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster import checksums, log_rotation, own_files, redundancy, redundancy_checks, server_path, spare_standby
+from cluster import log_rotation, own_files, page_risks, redundancy, redundancy_checks, server_path, spare_standby
 from cluster.archive import options as archive_options
 from cluster.archive import state as archive_state
 from cluster.armazem import ArmazemTier, Migrate, Process, binary
@@ -114,7 +114,7 @@ class Cluster:
     def risks(self, is_healthy=lambda name: True):
         """Returns why the loss of one more node may not be survived."""
         healthy = self.healthy_nodes(is_healthy)
-        of_nodes = spare_standby.risks(healthy) + checksums.risks(healthy)
+        of_nodes = spare_standby.risks(healthy) + page_risks.risks(healthy)
         return redundancy_checks.ask_doctor(binary, self.settings, self.store_url()) + of_nodes
 
     def differences(self, tiers=()):

@@ -60,17 +60,6 @@ def print_conditions(store: str) -> None:
         print(cockroach.CONDITIONS, flush=True)
 
 
-def print_status(cluster, names):
-    """Returns the exit code. With names, it says nothing about the cluster as a whole."""
-    rows = table_of(cluster.select(names))
-    healthy = print_table(rows)
-    if names:
-        return 0 if healthy else 1
-    print_conditions(cluster.settings.choices.sql)
-    health = health_in(rows)
-    return redundancy.report(lambda: cluster.all_risks(health.get), health, outdated(cluster) + dead_letters(cluster))
-
-
 def print_table(rows):
     """True if all are healthy."""
     print(f"{'component':<14} {'state':<8} {'pid':>7} {'memory':>9}  {'ports':<18} health")

@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 
 from arguments import Parser, add_spelling, host_names, one_server_as, or_none, path
-from cluster import copies, dumps, operator_settings, output, own_files
+from cluster import commands, copies, dumps, operator_settings, output, own_files
 from cluster.archive import options as archive_options
 from cluster.archive import restoring, times
 from cluster.archive import state as archive_state
@@ -16,9 +16,10 @@ from cluster.progress import Progress
 from cluster.settings import changed, write_private
 from cluster.status import print_conditions
 from cluster.waiting import TimedOut
-from containers import archive, backup, compose, diagnosis, images, needs, outdated, render, renewal, status, tools
+from containers import archive, compose, diagnosis, images, needs, outdated, render, renewal, store, tools
 from containers.layout import ETCD, ONE_SHOTS, RABBITMQ, REDIS, STORES, Deployment, default_data, free_net
 from containers.starting import bring_up, rows
+from containers.system import Containers
 from first_start import report
 from first_start.check import CheckFailed
 from first_start.state import FirstStart
@@ -157,11 +158,11 @@ def explain(failed, deployment, options):
     if choices.store != "patroni":
         saved = {**published(choices), "--api": choices.apis, "--workers": choices.workers, "--hosts": choices.hosts or "none",
                  "--images": choices.images}
-        commands = report.Commands(["./start.sh", "--docker", "--store", "patroni"], ["./stop.sh", "--docker"], deployment.data,
-                                   default_data(), unsaved=["--image", options.image] if options.image else [],
-                                   saved=[str(word) for pair in saved.items() for word in pair]
-                                   + operator_settings.as_words(choices.config, choices.options))
-        lines.append(commands.for_patroni(deployment.may_change_store()))
+        advice = report.Commands(["./start.sh", "--docker", "--store", "patroni"], ["./stop.sh", "--docker"], deployment.data,
+                                 default_data(), unsaved=["--image", options.image] if options.image else [],
+                                 saved=[str(word) for pair in saved.items() for word in pair]
+                                 + operator_settings.as_words(choices.config, choices.options))
+        lines.append(advice.for_patroni(deployment.may_change_store()))
     print(*lines, sep="\n", file=sys.stderr)
     return 1
 
@@ -206,30 +207,17 @@ def existing(options):
     return deployment
 
 
-def restore(deployment, composer, file, past=None):
-    """Starts only what it needs, because the data that is replaced may keep the other parts from starting."""
-    services = [*STORES[deployment.choices.store], "haproxy"]
-    if past:
-        services += RABBITMQ
-    bring_up(deployment, composer, services, services)
-    backup.restore(deployment, composer, file, past)
-
-
-def back_up(deployment, options, at):
-    if options.at:
-        restoring.write_backup(archive.Tool(deployment), at, archive.running_store(deployment), backup.Store(deployment),
-                               options.backup.absolute())
-    else:
-        backup.back_up(deployment, options.backup.absolute())
-    return 0
-
-
 def start(options):
     at = times.of_options(options)
     if options.status:
-        return status.print_status(existing(options))
+        return commands.print_status(Containers(existing(options)))
     if options.backup:
-        return back_up(existing(options), options, at)
+        system, file = Containers(existing(options)), options.backup.absolute()
+        if options.at:
+            commands.back_up_from_archive(system, at, file)
+        else:
+            commands.back_up(system, file)
+        return 0
     own_files.require_own_or_empty(Deployment.file_of(options.data))
     cpus, memory_bytes = compose.engine()
     before = Deployment.load(options.data)
@@ -239,7 +227,7 @@ def start(options):
                                  images=options.images and str(Path(options.images).absolute()))
     deployment.front.require_address()
     if options.restore:
-        backup.require_postgres(deployment)
+        store.require_postgres(deployment)
     if shortage := needs.shortage(cpus, memory_bytes, deployment.choices.store):
         if deployment.is_new():
             raise compose.Unusable(shortage)
@@ -279,7 +267,7 @@ def start_checked(deployment, before, composer, options, past):
             images.require_fitting_engine(deployment)
         images.build_store_image(deployment, renews=is_stopped)
         if dump:
-            dumps.check(backup.Store(deployment), dump)
+            dumps.check(store.Store(deployment), dump)
         images.build_server_image(deployment, options.image)
         renewal.check_settings(deployment)
         deployment.save()
@@ -288,7 +276,7 @@ def start_checked(deployment, before, composer, options, past):
         render.render(deployment)
         write_private(deployment.data / "compose.env", "".join(f"{name}={shlex.quote(value)}\n" for name, value in sorted(deployment.variables().items())))
         if dump:
-            restore(deployment, composer, dump, past)
+            commands.restore(Containers(deployment), dump, past)
         start_all(deployment, composer)
         render.render_brokers(deployment)
         renewal.apply(deployment, composer)
@@ -297,7 +285,7 @@ def start_checked(deployment, before, composer, options, past):
         return explain(failed, deployment, options)
     welcome(deployment)
     archive_state.print_after_start(archive.running_store(deployment), deployment.choices.values)
-    for risk in outdated.risks(deployment, composer.containers()) + status.dead_letters(deployment):
+    for risk in Containers(deployment).lasting_risks():
         print(risk)
     return 0
 

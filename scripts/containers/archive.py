@@ -9,9 +9,9 @@ from typing import Any
 
 from cluster.archive import options, state, tool
 from containers import render, tools
-from containers.backup import Store
 from containers.compose import Compose
 from containers.layout import PATRONI, Deployment
+from containers.store import Store
 
 
 class Tool(tool.Tool):

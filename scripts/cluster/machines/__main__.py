@@ -13,8 +13,8 @@ from dataclasses import asdict
 from pathlib import Path
 
 from arguments import Parser, path
-from cluster import checksums, operator_settings, output, rabbitmq, resp, status
-from cluster.__main__ import fail, progress_rows, tell, tell_stopped
+from cluster import checksums, commands, operator_settings, output, rabbitmq, resp, status
+from cluster.__main__ import fail, progress_rows, tell_stopped
 from cluster.archive import state as archive_state
 from cluster.archive import times
 from cluster.archive.options import ARCHIVE
@@ -157,13 +157,13 @@ def run_job(options: argparse.Namespace) -> int:
     wanted = set(options.names or machine.components) & machine.components.keys() - settings.held()
     try:
         with machine.locked():
-            machine.connect(options.wait, tell)
+            machine.connect(options.wait, commands.say)
             with Progress(progress_rows(machine, wanted - {"link"})) as progress:
                 machine.bring_up(wanted, progress)
                 if options.restart_servers:
                     machine.restart_outdated_servers(progress)
             if options.enable_checksums:
-                checksums.enable(machine, tell)
+                checksums.enable(machine, commands.say)
         if not settings.held():
             key = settings.secret(bundles.OWN_KEY)
             report.check_once(FirstStart(DATA), choices.port, choices.redis_port, settings.front, key)
@@ -221,7 +221,7 @@ def on_this_machine(options: argparse.Namespace) -> int:
         return stop(options)
     machine = Machine.installed(DATA)
     if options.action == "status":
-        return day_two.print_status(machine)
+        return commands.print_status(day_two.Machines(machine))
     if options.action == "enable-checksums":
         day_two.require_servers(machine)
         if not service.answers():
@@ -233,13 +233,13 @@ def on_this_machine(options: argparse.Namespace) -> int:
     elif options.action == "compare":
         print(json.dumps({"risks": [asdict(risk) for risk in machine.outdated()]}))
     elif options.action == "backup" and options.at:
-        day_two.back_up_from_archive(machine, Path(options.file).absolute(), times.parse(options.at))
+        commands.back_up_from_archive(day_two.Machines(machine), times.parse(options.at), Path(options.file).absolute())
     elif options.at:
         at = times.parse(options.at)
         with service.turn():
             day_two.restore_from_archive(machine, at)
     elif options.action == "backup":
-        day_two.back_up(machine, Path(options.file).absolute())
+        commands.back_up(day_two.Machines(machine), Path(options.file).absolute())
     else:
         with service.turn():
             day_two.restore(machine, Path(options.file).absolute())

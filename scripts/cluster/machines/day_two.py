@@ -1,20 +1,26 @@
-"""The commands that concern all machines: status, backup and restore."""
+"""All machines together, as a commands.System."""
 
 from __future__ import annotations
 
+import contextlib
+from collections.abc import Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
+from typing import Any
 
-from cluster import backup, dumps, redundancy, status
+from cluster import commands, dumps, status
 from cluster.archive import restoring
 from cluster.archive import state as archive_state
 from cluster.archive.tool import PastState, Tool
+from cluster.backup import StillServing
+from cluster.dumps import Server
 from cluster.machines import floating_address
 from cluster.machines.hosts import Host
 from cluster.machines.link import why_not
 from cluster.machines.machine import Machine
 from cluster.machines.peers import FACTS_SECONDS, Facts, ask
+from cluster.native import Processes
 from cluster.redundancy import Risk
 
 STATUS_SECONDS = 60
@@ -33,8 +39,13 @@ def outdated_on(machine: Machine, host: Host) -> list[Risk]:
     return [Risk("unknown", subject, "its service gives no answer", "Run the status there")]
 
 
-def print_status(machine: Machine) -> int:
-    """Returns the exit code."""
+def require_servers(machine: Machine) -> None:
+    if not machine.settings.host.has_servers:
+        raise ValueError(f"this needs a machine with servers, such as {machine.settings.server(1).name}.")
+
+
+def print_tables(machine: Machine) -> tuple[dict[str, bool], dict[str, Any], list[Host]]:
+    """Returns the health of each component, the table of each machine that has answered, and the healthy machines."""
     settings = machine.settings
 
     def table_of(host: Host) -> list[list[object]] | str:
@@ -61,78 +72,87 @@ def print_status(machine: Machine) -> int:
             if isinstance(table, str) or not status.print_table(table):
                 unwell.append(host.name)
             print()
-        well = [host for host in hosts if host.name not in unwell]
-        outdated = [risk for risks in pool.map(partial(outdated_on, machine), well) for risk in risks]
     names = f"; not: {', '.join(unwell)}" * bool(unwell)
     print(f"{len(hosts) - len(unwell)} of {len(hosts)} machines are healthy{names}")
     health["machines"] = not unwell  # Each machine has its own "haproxy", "nginx" and "link".
-    others = outdated + floating_address.risks(tables)
-    if machine.settings.host.has_servers:
-        others += status.dead_letters(machine)
-    return redundancy.report(lambda: machine.all_risks(health.get), health, others)
+    return health, tables, [host for host in hosts if host.name not in unwell]
 
 
-def require_servers(machine: Machine) -> None:
-    if not machine.settings.host.has_servers:
-        raise ValueError(f"this needs a machine with servers, such as {machine.settings.server(1).name}.")
+class Machines(Processes):
+    status_command = "armazem-cluster status"
+    workers_remedy = "start this machine, and stop only its API"
 
+    def __init__(self, machine: Machine) -> None:
+        super().__init__(machine)
+        self.machine = machine
+        # The status asks each machine only once, in `print_health`.
+        self.tables: dict[str, Any] = {}
+        self.well: list[Host] = []
 
-def back_up(machine: Machine, file: Path) -> None:
-    require_servers(machine)
-    dumps.require_new(file)
-    reached = filter(None, (facts_of(machine, host) for host in machine.settings.bundle.hosts))
-    running = {name.partition("-")[0] for facts in reached for name in facts["processes"]}
-    if not running:
-        raise RuntimeError(f"{backup.NO_WORKER}; start this machine, and stop only its API.")
-    if "api" not in running:
-        backup.wait_for_empty_queue(partial(backup.queued, machine), print, "armazem-cluster status")
-    queued, primary = partial(backup.queued, machine), partial(backup.primary, machine)
-    backup.write_backup(queued, primary, backup.nodes_of(machine), file, partial(print, flush=True))
+    def print_health(self) -> Mapping[str, bool]:
+        health, self.tables, self.well = print_tables(self.machine)
+        return health
 
+    def lasting_risks(self) -> list[Risk]:
+        with ThreadPoolExecutor() as pool:
+            outdated = [risk for risks in pool.map(partial(outdated_on, self.machine), self.well) for risk in risks]
+        of_queue = status.dead_letters(self.machine) if self.machine.settings.host.has_servers else []
+        return outdated + floating_address.risks(self.tables) + of_queue
 
-def require_no_processes(machine: Machine) -> None:
-    for host in machine.settings.bundle.hosts:
-        facts = facts_of(machine, host)
-        if facts is None:
-            raise RuntimeError(f"a restore needs all machines, and cannot reach {why_not(machine.settings, host)}.")
-        if facts["processes"]:
-            raise RuntimeError(
-                f"{host.name} still runs {' and '.join(facts['processes'])}. No data was changed. "
-                "On every machine, first run: armazem-cluster stop api worker"
-            )
+    def reader(self) -> Server:
+        require_servers(self.machine)
+        return self.machine.store.own
 
+    def archive(self) -> Tool:
+        require_servers(self.machine)
+        return super().archive()
 
-def archive_of(machine: Machine) -> Tool:
-    require_servers(machine)
-    return Tool(machine.settings.data, machine.settings.archive())
+    def running(self) -> set[str]:
+        reached = filter(None, (facts_of(self.machine, host) for host in self.machine.settings.bundle.hosts))
+        return {name.partition("-")[0] for facts in reached for name in facts["processes"]}
 
+    @contextlib.contextmanager
+    def restoring(self, with_queue: bool) -> Iterator[None]:
+        """The caller has the turn of the machine's service, which keeps the servers running."""
+        self.stop_apis()
+        yield
 
-def back_up_from_archive(machine: Machine, file: Path, at: float | None) -> None:
-    restoring.write_backup(archive_of(machine), at, machine.store.primary(), machine.store.own, file)
+    def stop_apis(self) -> None:
+        """No machine can stop the processes of another one."""
+        settings = self.machine.settings
+        for host in settings.bundle.hosts:
+            facts = facts_of(self.machine, host)
+            if facts is None:
+                raise StillServing(f"a restore needs all machines, and cannot reach {why_not(settings, host)}.")
+            if facts["processes"]:
+                raise StillServing(
+                    f"{host.name} still runs {' and '.join(facts['processes'])}. No data was changed. "
+                    "On every machine, first run: armazem-cluster stop api worker"
+                )
+
+    def start_workers(self) -> None:
+        self.machine.start("worker")
+
+    @contextlib.contextmanager
+    def swapping(self) -> Iterator[None]:
+        self.machine.cache.empty()
+        # Machines whose first start is not complete keep setting the database up, which would fail the swap.
+        with self.machine.store.turn():
+            yield
 
 
 def restore_from_archive(machine: Machine, at: float | None) -> None:
-    tool = archive_of(machine)
-    require_no_processes(machine)
+    system = Machines(machine)
+    tool = system.archive()
+    system.stop_apis()
     primary = machine.store.require_primary()
     with restoring.past_state(tool, at, primary if machine.settings.is_complete() else None) as past:
         restore(machine, past.file, past)
 
 
 def restore(machine: Machine, file: Path, past: PastState | None = None) -> None:
-    require_servers(machine)
-    dumps.check(machine.store.own, file)
-    require_no_processes(machine)
-    server = machine.store.require_primary()
-    if restoring.confirm(server, file, past):
-        print(f"Loading {past or file} into a second database …", flush=True)
-        backup.fill_staging(server, backup.migration_of(machine, server), file, past)
-        require_no_processes(machine)
-        start_workers, stop_workers = partial(machine.start, "worker"), partial(machine.stop, "worker")
-        with backup.without_processes(partial(backup.ask_broker, machine), start_workers, stop_workers, print, past):
-            machine.cache.empty()
-            # Machines whose first start is not complete keep setting the database up, which would fail the swap.
-            with machine.store.turn():
-                backup.swap_in(machine.store.require_primary(), print, past)
+    system = Machines(machine)
+    dumps.check(system.reader(), file)
+    commands.restore(system, file, past)
     archive_state.print_after_start(machine.store.primary(), machine.settings.choices.values)
     print("Now run on every machine: armazem-cluster start")

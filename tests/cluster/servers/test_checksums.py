@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster import Cluster, checksums, ports
+from cluster import Cluster, page_risks, ports, spare_standby
 from cluster.__main__ import main
 from cluster.guard.damaged_pages import DAMAGED, HAS_FAILURES, mark_of
 from cluster.postgres import Postgres
@@ -52,8 +52,8 @@ def rebuild(cluster: Cluster, node: Postgres) -> None:
 
 
 def says_damaged(node: Postgres, also: str = "true") -> bool:
-    with contextlib.suppress(*checksums.FAILURES):
-        return checksums.holds(node, f"{checksums.has_session(DAMAGED)} AND {also}")
+    with contextlib.suppress(*spare_standby.FAILURES):
+        return spare_standby.holds(node, f"{spare_standby.has_session(DAMAGED)} AND {also}")
     return False
 
 
@@ -82,7 +82,7 @@ def change_a_byte(cluster: Cluster, node: Postgres) -> None:
     """After two checkpoints, the node's replay does not write the page again."""
     primary = cluster.tiers["sql"].primary()
     end = primary.sql("VACUUM FREEZE ANALYZE; CHECKPOINT; SELECT pg_current_wal_lsn()", "armazem").strip()
-    until(lambda: checksums.holds(node, f"pg_last_wal_replay_lsn() >= '{end}'"), 60, "the replay")
+    until(lambda: spare_standby.holds(node, f"pg_last_wal_replay_lsn() >= '{end}'"), 60, "the replay")
     file = node.database / node.sql("CHECKPOINT; SELECT pg_relation_filepath('armazem_records')", "armazem").strip()
     cluster.stop(node.name)
     assert b"balance=1000" in file.read_bytes()
@@ -111,7 +111,7 @@ def test_a_changed_byte_is_neither_backed_up_nor_served(
     until(lambda: says_damaged(node), 30, "the guard's mark", every=0.5)
     os.kill(int((node.database / "postmaster.pid").read_text().split()[0]), signal.SIGQUIT)
     until(lambda: says_damaged(node, f"NOT {HAS_FAILURES}"), 60, "the mark after a crash", every=0.5)
-    assert [risk.state for risk in checksums.risks({node.name: node})] == ["degraded"]
+    assert [risk.state for risk in page_risks.risks({node.name: node})] == ["degraded"]
 
     # The damaged node stays the primary only while no other is better.
     cluster.stop(other.name)
@@ -154,7 +154,7 @@ def test_an_earlier_cluster_gets_checksums_while_it_serves(cluster: Cluster) -> 
 
         with steadily(count):
             assert command(cluster, "--enable-checksums") == 0
-    assert all(checksums.holds(node, checksums.ARE_ON) for node in sql.servers)
+    assert all(spare_standby.holds(node, page_risks.ARE_ON) for node in sql.servers)
     assert not doctor("--store", cluster.store_url()).wrong
 
     patroni = sql.patroni_of_primary()

@@ -5,8 +5,8 @@ import socket
 import subprocess
 
 from containers import compose
-from containers.backup import Store
 from containers.layout import ONE_SHOTS, Deployment
+from containers.store import Store
 from docker_engine import docker
 from support.wait import until
 

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 import pytest
 
 from cluster.settings import ROOT
-from containers import render, status
+from containers import render, system
 from containers.__main__ import welcome
 from containers.layout import Choices, Deployment
 
@@ -20,10 +20,8 @@ def test_the_conditions(
     deployment = Deployment(tmp_path, Choices(net="10.0.0", store=store))
     render.render(deployment)
     nginx = {"service": "nginx", "name": "nginx", "state": "running", "health": None, "started": "now"}
-    monkeypatch.setattr(status, "Compose", lambda _: SimpleNamespace(containers=lambda: [nginx]))
-    monkeypatch.setattr(status, "ask_doctor", lambda _: [])
-    monkeypatch.setattr(status.outdated, "risks", lambda *_: [])
-    for command in welcome, status.print_status:
+    monkeypatch.setattr(system, "Compose", lambda _: SimpleNamespace(containers=lambda: [nginx]))
+    for command in welcome, lambda _: system.Containers(deployment).print_health():
         command(deployment)
         said = capsys.readouterr().out
         assert {word in said for word in ("Untested", "COCKROACH_LICENSE", "BACKUP")} == {store == "cockroach"}
