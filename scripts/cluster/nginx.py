@@ -4,6 +4,7 @@ import os
 import resource
 import signal
 import socket
+from dataclasses import replace
 
 from cluster import armazem, processes, templates
 from cluster.component import Component, ComponentFailed, Tier, program
@@ -130,7 +131,15 @@ class Nginx(Component):
 
     def problem(self):
         """Checks an API through NGINX: /health/ready answers 200 if that API can serve."""
-        connection = self.settings.front.access().http(self.port, 5)
+        access = self.settings.front.access()
+        problem = self._problem_through(access)
+        # Until its reload, it may not have the setting of TLS yet.
+        if problem and self.differences() and not self._problem_through(replace(access, tls=not access.tls)):
+            return None
+        return problem
+
+    def _problem_through(self, access):
+        connection = access.http(self.port, 5)
         try:
             connection.request("GET", "/health/ready")
             status = connection.getresponse().status
