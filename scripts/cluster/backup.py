@@ -179,7 +179,7 @@ def without_processes(
     past: PastState | None,
     stop_apis: Callable[[], None],
 ) -> Iterator[None]:
-    """No API may run after `stop_apis`. The block swaps the databases. Before it, the queue has no write that this undoes."""
+    """It stops APIs and workers. The block swaps the databases. Before it, the queue has no write that this undoes."""
     undoes = past is not None and not past.is_newest
     try:
         stop_apis()

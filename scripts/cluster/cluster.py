@@ -5,7 +5,7 @@ import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster import log_rotation, own_files, page_risks, redundancy, redundancy_checks, server_path, spare_standby
+from cluster import log_rotation, own_files, page_risks, redundancy_checks, server_path, spare_standby
 from cluster.archive import options as archive_options
 from cluster.archive import state as archive_state
 from cluster.armazem import ArmazemTier, Migrate, Process, binary

@@ -53,7 +53,9 @@ class Processes:
         return backup.ask_broker(self.cluster, method, path, body)
 
     def running(self) -> set[str]:
-        return {part.kind for part in (*self.cluster.select(["api", "worker"]), *self.cluster.surplus()) if part.running()}
+        return {
+            part.kind for part in (*self.cluster.select(["api", "worker"]), *self.cluster.surplus()) if part.running()
+        }
 
     def migration(self, primary: Postgres) -> backup.Migration:
         return backup.migration_of(self.cluster, primary)

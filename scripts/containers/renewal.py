@@ -14,8 +14,8 @@ from containers.layout import ONE_SHOTS, Deployment
 from containers.starting import bring_up
 
 RELOAD_SECONDS = 60
-# Each command checks the configuration, and has Docker's init pass a signal on. After `docker kill --signal`, the engine
-# would not start the container again.
+# Each command checks the configuration, and has Docker's init pass a signal on. After `docker kill --signal`, the
+# engine would not start the container again.
 RELOAD = {
     "haproxy": "haproxy -q -c -f /etc/armazem/haproxy.cfg && kill -USR2 1",
     "nginx": "nginx -q -t -e stderr -c /etc/armazem/nginx.conf && kill -HUP 1",

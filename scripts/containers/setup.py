@@ -18,8 +18,8 @@ def set_up(data: Path, store: str, net: str) -> None:
     first = (Deployment.load(data) or deployment).choices
     if (first.store, first.net) != (store, net):
         raise RuntimeError(
-            f"these volumes have the store {first.store} in the network {first.net}, not {store} in {net}. Give Compose "
-            "the files and ARMAZEM_NET of the first start, or delete all data with 'docker compose down --volumes'."
+            f"these volumes have the store {first.store} in the network {first.net}, not {store} in {net}. "
+            "Give Compose the files and ARMAZEM_NET of the first start, or delete all data: docker compose down -v"
         )
     deployment.broker_disks().require_majority(SHELL)
     deployment.save()

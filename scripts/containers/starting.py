@@ -1,13 +1,18 @@
 """Runs `compose up`, and waits until its containers are healthy. It never replaces a container that runs."""
+
 import contextlib
 import os
 import signal
 import subprocess
 import tempfile
 import time
+from collections.abc import Callable, Iterator
+from typing import IO
 
 from containers import diagnosis
-from containers.layout import ONE_SHOTS, RABBITMQ, REDIS, STORES
+from containers.compose import Compose
+from containers.diagnosis import Container
+from containers.layout import ONE_SHOTS, RABBITMQ, REDIS, STORES, Deployment
 from first_start import report
 
 START_SECONDS = 600
@@ -17,17 +22,25 @@ IMPATIENT = ("is unhealthy", "dependency failed to start")
 AGAIN_SECONDS = 10
 
 
-def rows(deployment):
+def rows(deployment: Deployment) -> dict[str, list[str]]:
     """{tier: [service, …]} for the progress, in the order of the start."""
     store = deployment.choices.store
-    return {"redis": REDIS, "rabbitmq": RABBITMQ, store: STORES[store], "haproxy": ["haproxy"], "migrate": ["migrate"],
-            "api": [f"api-{at + 1}" for at in range(deployment.choices.apis)],
-            "worker": [f"worker-{at + 1}" for at in range(deployment.choices.workers)], "nginx": ["nginx"]}
+    return {
+        "redis": REDIS,
+        "rabbitmq": RABBITMQ,
+        store: STORES[store],
+        "haproxy": ["haproxy"],
+        "migrate": ["migrate"],
+        "api": [f"api-{at + 1}" for at in range(deployment.choices.apis)],
+        "worker": [f"worker-{at + 1}" for at in range(deployment.choices.workers)],
+        "nginx": ["nginx"],
+    }
 
 
-def states(containers):
+def states(containers: list[Container]) -> dict[str, str]:
     """{row: 'ready' | 'starting' | reason of the failure}. Containers of a scaled service are numbered."""
-    found, numbers = {}, {}
+    found: dict[str, str] = {}
+    numbers: dict[str, int] = {}
     for one in sorted(containers, key=lambda one: one["name"]):
         service = one["service"]
         if service in ("api", "worker"):
@@ -44,12 +57,18 @@ def states(containers):
 
 
 @contextlib.contextmanager
-def compose_up(composer, arguments):
+def compose_up(composer: Compose, arguments: list[str]) -> Iterator[tuple[subprocess.Popen[bytes], IO[str]]]:
     """Yields the process and the file of its errors. Compose may wait for a broken container for ever, so it ends with
     the block."""
     with tempfile.TemporaryFile("w+", errors="replace") as errors:
-        process = subprocess.Popen([*composer.program, "up", "-d", "--no-recreate", *arguments], env=composer.environment(),
-                                   stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=errors, start_new_session=True)
+        process = subprocess.Popen(
+            [*composer.program, "up", "-d", "--no-recreate", *arguments],
+            env=composer.environment(),
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.DEVNULL,
+            stderr=errors,
+            start_new_session=True,
+        )
         try:
             yield process, errors
         finally:
@@ -58,15 +77,22 @@ def compose_up(composer, arguments):
                 process.wait(timeout=60)
 
 
-def failure(deployment, containers, otherwise):
+def failure(deployment: Deployment, containers: list[Container], otherwise: str) -> diagnosis.StartFailed:
     order = [service for tier, services in rows(deployment).items() for service in (*services, tier)]
     found = diagnosis.suspects(containers, order)
     return diagnosis.StartFailed("; ".join(map(diagnosis.describe, found)) or otherwise, found)
 
 
-def bring_up(deployment, composer, parts, arguments, notify=lambda part, state: None):
+def bring_up(
+    deployment: Deployment,
+    composer: Compose,
+    parts: list[str],
+    arguments: list[str],
+    notify: Callable[[str, str], None] = lambda part, state: None,
+) -> None:
     """Runs 'compose up' and waits until these parts are ready. Raises StartFailed."""
-    seen, end, crash_loops = {}, time.monotonic() + START_SECONDS, diagnosis.CrashLoops()
+    seen: dict[str, str] = {}
+    end, crash_loops = time.monotonic() + START_SECONDS, diagnosis.CrashLoops()
     while True:
         with compose_up(composer, arguments) as (starter, errors):
             while True:
@@ -95,4 +121,6 @@ def bring_up(deployment, composer, parts, arguments, notify=lambda part, state: 
         time.sleep(AGAIN_SECONDS)
     found = failure(deployment, containers, "")
     lines = [str(found), report.log_end("Compose's output", said.splitlines()[-5:])]
-    raise diagnosis.StartFailed("\n".join(lines) if found.containers else f"Compose failed. {lines[1]}", found.containers)
+    raise diagnosis.StartFailed(
+        "\n".join(lines) if found.containers else f"Compose failed. {lines[1]}", found.containers
+    )

@@ -137,7 +137,9 @@ class Containers:
             try:
                 fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:
-                raise RuntimeError(f"another restore of {self.deployment.data} is under way; wait for its end.") from None
+                raise RuntimeError(
+                    f"another restore of {self.deployment.data} is under way; wait for its end."
+                ) from None
             services = [*STORES[self.deployment.choices.store], "haproxy", *RABBITMQ * with_queue]
             bring_up(self.deployment, self.composer, services, services)
             yield

@@ -8,7 +8,6 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from armazem import Store
-
 from support import api_keys
 from support.certificate import Certificate
 from support.resp import Error, RespConnection
@@ -64,7 +63,9 @@ class LiveChanges:
 
     def redis(self, *command):
         context = ssl.create_default_context(cafile=self.trusted)
-        with RespConnection(("127.0.0.1", self.redis_port), lambda raw: context.wrap_socket(raw, server_hostname="localhost")) as redis:
+        with RespConnection(
+            ("127.0.0.1", self.redis_port), lambda raw: context.wrap_socket(raw, server_hostname="localhost")
+        ) as redis:
             return redis(*command)
 
     def has_certificate(self, certificate):

@@ -70,7 +70,9 @@ def confirm(server: dumps.Server, file: Path, past: PastState | None) -> bool:
             return False
     elif has_records(server):
         local = time.strftime("%Y-%m-%d %H:%M:%S %Z", time.localtime(past.time))
-        own_files.allow_cancel(f"Going back to {past}, which is {local}. This undoes all later writes, also queued ones.")
+        own_files.allow_cancel(
+            f"Going back to {past}, which is {local}. This undoes all later writes, also queued ones."
+        )
     return True
 
 

@@ -153,7 +153,7 @@ def test_a_system_that_has_run_is_only_warned_of_little_memory(start, tmp_path, 
 
 @pytest.mark.parametrize("has_worked", [False, True])
 def test_the_advice_after_a_failed_pull_gets_further(start, tmp_path, free_ports, has_worked):
-    start("--docker", *words(free_ports), info=machine())
+    start("--docker", "--store", "cockroach", *words(free_ports), info=machine())
     if has_worked:
         (tmp_path / "data/config").mkdir()
         FirstStart(tmp_path / "data").passed()

@@ -43,7 +43,7 @@ def test_the_start_says_it_before_the_build(tmp_path: Path) -> None:
 import os, sys
 import containers.__main__ as main
 main.compose.engine, main.check_ports = lambda: (8, 64 << 30), lambda *_: None
-main.images.get_images = main.images.build_store_image = lambda *_: os._exit(9)
+main.images.get_images = main.images.build_store_image = lambda *_, **__: os._exit(9)
 main.main(["start", "--store", "cockroach", "--data", sys.argv[1]])"""
     (tmp_path / "docker").symlink_to("/bin/true")
     command = [sys.executable, "-Bc", script, tmp_path / "data"]
