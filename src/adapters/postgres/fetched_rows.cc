@@ -64,6 +64,7 @@ void FetchedRows::clear() noexcept {
   records_.clear();
   pages_.clear();
   listings_.clear();
+  passed_keys.clear();
   bytes_ = 0;
 }
 
@@ -198,6 +199,7 @@ Task<void> FetchedRows::fetch_listings(PgConnection& connection, KeyQuery query,
       co_return;
     }
     for (const ScanEntry& entry : page->entries) bytes_ += sizeof(KeyListing::Entry) + entry.key.text().size();
+    if (use_ == Use::write) passed_keys.append_range(page->passed);
     listings_.emplace(std::pair(query.prefix, query.after), listing_of(*page));
     const std::optional<std::string>& next = page->next_after;
     if (!next || is_full()) co_return;

@@ -68,6 +68,8 @@ class FetchedRows final : public RecordSource {
   [[nodiscard]] std::vector<const Key*> expired_keys() const;
   void move_opened_keys_to(std::vector<Key>& keys);
 
+  std::vector<Key> passed_keys;  // The listings of a write have left out these, because they are deleted or expired.
+
  private:
   struct Row {
     Slot::State state = Slot::State::loaded;

@@ -432,6 +432,7 @@ class PostgresStore::BatchWriter {
       for (const Slot& slot : step_->slots()) store_.locked_keys_.note(*slot.key, slot.state == Slot::State::locked);
     }
     step_->name_used_keys(result_);
+    if (batch_.names_used_keys && fetched_) result_.used_keys.append_range(std::exchange(fetched_->passed_keys, {}));
     some_committed_ = true;
     if (!batch_.transactions.empty()) allow_settling();
     return NextStep::done;

@@ -7,6 +7,7 @@ import os
 import pytest
 
 from cluster import Cluster
+from cluster.ports import FROM_BASE
 from support.cluster_view import ClusterView
 from support.scratch import scratch_directory
 
@@ -20,7 +21,7 @@ def running_cluster():
         yield found
         return
     with scratch_directory() as path:
-        made = Cluster.make(path / "data", free_ports=True, apis=3, workers=3, sql="single")
+        made = Cluster.make(path / "data", free_ports=True, apis=3, workers=3, sql="single", redis_port=FROM_BASE)
         try:
             made.start()
             yield made

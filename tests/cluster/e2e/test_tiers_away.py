@@ -6,6 +6,7 @@ import pytest
 
 from support.client import Client
 from support.plain_clients import PlainClients
+from support.resp import RespConnection
 from support.wait import until
 
 WRITES = 150  # Each key of the clients is written twice by then.
@@ -56,13 +57,24 @@ def test_a_short_pause_of_a_cache_node_leaves_no_old_value(cluster):
     assert clients.seen().failed == 0
 
 
-def test_a_prefix_delete_also_ends_what_a_dead_process_has_deleted_only_in_the_store(cluster):
+def delete_by_http(cluster, prefix):
+    assert Client(cluster.front()).request("DELETE", f"/store?prefix={prefix}").json() == {"deleted": 0}
+
+
+def delete_by_script(cluster, prefix):
+    script = "for _, key in ipairs(redis.call('KEYS', ARGV[1])) do redis.call('DEL', key) end return 0"
+    with RespConnection(("127.0.0.1", cluster.cluster.settings.choices.redis_port)) as redis:
+        assert redis("EVAL", script, 0, f"{prefix}*") == 0
+
+
+@pytest.mark.parametrize("delete", [delete_by_http, delete_by_script])
+def test_a_prefix_delete_also_ends_what_a_dead_process_has_deleted_only_in_the_store(cluster, delete):
     client, key = Client(cluster.front()), f"half-deleted-{time.time_ns()}"
     assert client.put(key, b"old").status == 201
     until(lambda: client.get(key).header("Armazem-Source") == "cache", 90, "an answer from the cache", every=0.2)
     commit = f"UPDATE armazem_records SET tombstone = true, value = '', content_type = '', form = 0 WHERE key = '{key}'"
     cluster.cluster.tiers["sql"].primary().sql(commit, "armazem")
-    assert client.request("DELETE", f"/store?prefix={key}").json() == {"deleted": 0}
+    delete(cluster, key)
     assert client.get(key).status == 404
 
 
