@@ -102,7 +102,7 @@ Result<void> replace_data(const Settings& settings, const RestoreRequest& reques
   if (!lock) return fail(lock.error());
   std::string time = rfc3339(SystemTime().wall_ms());
   std::erase_if(time, [](char c) { return c == '-' || c == ':'; });
-  const DataPath restored = data.string() + ".restored-" + time;
+  const DataPath restored = data.string() + ".restored";  // So the next run replaces what an interrupted one has left.
   const DataPath replaced = data.string() + ".replaced-" + time;
   const Result<std::string> what = restore_into(settings, request, restored);
   if (!what) return fail(what.error());

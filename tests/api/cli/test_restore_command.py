@@ -44,6 +44,12 @@ def files_of(directory):
     return {path.name: path.read_bytes() for path in directory.iterdir() if path.is_file()}
 
 
+def test_it_removes_what_an_interrupted_run_has_left(backup, data):
+    shutil.copytree(backup, data.parent / "data.restored.partial" / "data")
+    assert run("restore", "--from", backup, "--data", data).code == 0
+    assert [path.name.partition("-")[0] for path in data.parent.glob("data.*")] == ["data.replaced"]
+
+
 def test_a_backup_replaces_the_data_which_is_kept(backup, data, value_in):
     before = files_of(backup)
     done = run("restore", "--from", backup, "--data", f"{data}/")

@@ -100,8 +100,7 @@ def test_backup_and_serve_of_one_server(alone):
         assert client.put("key", b"value").status == 201
         for command in backups:
             alone.succeeds(command)
-    alone.succeeds(here(guide("mv /srv/armazem")))
-    alone.succeeds(here(guide("cp -a /backup")))
+    alone.succeeds(here(guide("armazem restore --from /backup")))
     serve = here(guide("armazem serve --data")) + " --port 0"
     restored = alone.folder / alone.succeeds(f"echo {serve.split('--data ')[1].removesuffix(' --port 0')}").strip()
     for copy in alone.folder / "monday", restored:
