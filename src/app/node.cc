@@ -184,7 +184,7 @@ struct ServerNode {
                                                                settings.store == StoreKind::sql)
                               : nullptr;
   HandOver hand_over{transactor, runtime.time, hand_over_options(settings)};
-  const std::unique_ptr<resp::Saver> saver = settings.as_redis ? make_saver() : nullptr;
+  const std::unique_ptr<drop_in::DumpSaver> saver = settings.as_redis ? make_saver() : nullptr;
   resp::FlushRelay flush_relay{transactor, lister};
   resp::Introspection introspection{runtime.loops, lister, runtime.time, redis_metrics, introspection_options()};
   resp::TrackingHub tracking{runtime.loops, *tiers.feed, transactor, introspection.connections};
@@ -223,14 +223,15 @@ struct ServerNode {
     else if (tracking.totals.trackers > 0) housekeeping.sweep(scope, now);
   }
 
-  std::unique_ptr<resp::Saver> make_saver() {
+  std::unique_ptr<drop_in::DumpSaver> make_saver() {
     const auto settle = [this] {
       return run_at(runtime.loops[0],
                     hand_over.flush(Deadline::after(runtime.time.now(), settings.redis_store_timeout)));
     };
     return std::make_unique<drop_in::DumpSaver>(
         *tiers.store, *tiers.changes,
-        drop_in::SaverOptions{settings.as_redis->files, settings.rocksdb.path, tiers.kept_free_bytes, settle});
+        drop_in::SaverOptions{settings.as_redis->files, settings.rocksdb.path, tiers.kept_free_bytes, settle,
+                              [this] { return broker->settings().values(); }});
   }
 
   MarkRestorePoint restore_marker() {
@@ -406,6 +407,7 @@ struct ServerNode {
     }
     if (admin_server) admin_server->listener().stop(std::chrono::milliseconds(0));
     if (cut > 0) log::warn("connections were cut at the end of the grace time", {{"connections", cut}});
+    if (saver) saver->save_at_stop();
   }
 };
 

@@ -78,9 +78,6 @@ Result<void> serve_as_redis(const Settings& settings, const WaitForEnd& wait_for
   if (Result<void> free = may_restore ? Result<void>() : check_ports_are_free(settings); !free) return free;
   const Result<io::File> lock = prepare_redis_folder(settings);
   if (!lock) return fail(lock.error());
-  log::warn(
-      "only SAVE and BGSAVE update the files of Redis. Send one before a backup copies them, and before you go "
-      "back to Redis, which would otherwise get old data and repeat jobs");
   MonotonicTime next_warning;
   Settings fitted = settings;
   fit_reserve_to_volume(fitted);

@@ -22,7 +22,8 @@ inline constexpr std::string_view http_port_file = "HTTP-PORT";
 inline constexpr std::string_view redis_server_usage = R"(Usage: armazem redis-server [redis.conf] [--DIRECTIVE VALUE…]…
 
 Serves in place of Redis, with its directives. The first start loads its dump or append-only file into DIR/armazem.
-Send SAVE before you go back to Redis. The variables of 'armazem settings' win over the directives.
+It saves at its save points and at a stop, as Redis does. The variables of 'armazem settings' win over
+the directives.
 
   ARMAZEM_ALLOW_INCOMPLETE=true   Start without the data that Armazém cannot keep.
   ARMAZEM_KEEP=…                  Choose between the store and changed files of Redis, as the error says.

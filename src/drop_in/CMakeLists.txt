@@ -4,11 +4,13 @@ armazem_layer(drop_in
     config_reader.cc
     data_files.cc
     data_folder.cc
+    default_user.cc
     dump_saver.cc
     loader.cc
     newer_commands.cc
     record_maker.cc
     redis_options.cc
+    save_points.cc
     store_dump.cc
     store_note.cc
     string_edits.cc

@@ -6,11 +6,13 @@
 
 #include <algorithm>
 #include <iomanip>
+#include <limits>
 #include <span>
 #include <sstream>
 #include <tuple>
 #include <utility>
 
+#include "drop_in/save_points.h"
 #include "drop_in/store_dump.h"
 #include "drop_in/store_note.h"
 #include "io/file.h"
@@ -20,6 +22,8 @@ namespace armazem::drop_in {
 namespace {
 
 namespace fs = std::filesystem;
+
+constexpr std::chrono::milliseconds save_point_interval{100};
 
 fs::path unfinished_path(const FileOptions& options, const fs::path& name) {
   return options.folder / name.parent_path() / ("temp-armazem-" + name.filename().string());
@@ -201,6 +205,8 @@ DumpSaver::DumpSaver(Store& store, ChangeLog& changes, SaverOptions options)
   const std::optional<FileStamp> dump = stamp_of(options_.files.folder / options_.files.dump).value_or(std::nullopt);
   state_.saved_at_seconds = dump ? dump->written_ns / 1'000'000'000 : SystemTime().wall_ms() / 1000;
   remove_unfinished();
+  read_saved_mark();
+  running_.start(loops_[0], follow_save_points());
 }
 
 DumpSaver::~DumpSaver() {
@@ -212,10 +218,12 @@ DumpSaver::~DumpSaver() {
   }
 }
 
-std::shared_ptr<const DumpSaver::Progress> DumpSaver::begin() {
+std::shared_ptr<const DumpSaver::Progress> DumpSaver::begin() { return begin(Cause::command); }
+
+std::shared_ptr<const DumpSaver::Progress> DumpSaver::begin(Cause cause) {
   if (const MutexLock lock(mutex_); std::exchange(state_.is_saving, true)) return nullptr;
   const auto progress = std::make_shared<Progress>();
-  running_.start(loops_[0], run(progress));
+  running_.start(loops_[0], run(progress, cause));
   return progress;
 }
 
@@ -224,15 +232,71 @@ DumpSaver::State DumpSaver::state() const {
   return state_;
 }
 
-Task<void> DumpSaver::run(std::shared_ptr<Progress> progress) {
+void DumpSaver::save_at_stop() {
+  is_closing_ = true;
+  resp::SettingValues settings = options_.settings();
+  if (saves_at_stop(settings["save"], settings["shutdown-on-sigterm"], options_.files.is_append_only)) {
+    io::run_to_end(loops_[0], save_last());
+  }
+}
+
+Task<void> DumpSaver::save_last() {
+  while (state().is_saving) co_await sleep_until(MonotonicClock::now() + save_point_interval / 10);
+  const std::uint64_t changes = co_await unsaved_changes();
+  const bool has_files = !find_data_files(options_.files).value_or(DataFiles()).empty();
+  if (changes == 0 && has_files) co_return;
+  log::info("saving before the stop");
+  co_await run(std::make_shared<Progress>(), Cause::stop);
+}
+
+Task<void> DumpSaver::follow_save_points() {
+  while (!is_closing_) {
+    const MonotonicTime now = MonotonicClock::now();
+    const auto since_saved = std::chrono::floor<std::chrono::seconds>(now - saved_at_);
+    const std::optional<std::uint64_t> needed = changes_for_save(options_.settings()["save"], since_saved);
+    if (needed && now >= rests_until_ && !state().is_saving) {
+      const std::uint64_t changes = co_await unsaved_changes();
+      if (changes >= *needed && !is_closing_) begin(Cause::save_point);
+    }
+    co_await sleep_until(now + save_point_interval);
+  }
+}
+
+Task<std::uint64_t> DumpSaver::unsaved_changes() {
+  const Deadline deadline = Deadline::after(MonotonicClock::now(), std::chrono::minutes(1));
+  const Result<ChangeLogState> changes = co_await changes_.change_log_state(deadline);
+  if (!changes || changes->id != saved_mark_.log_id) co_return std::numeric_limits<std::uint64_t>::max();
+  co_return changes->newest.position - saved_mark_.position;
+}
+
+void DumpSaver::read_saved_mark() {
+  const StoreNote note = StoreNote::read(options_.store);
+  saved_mark_ = options_.files.is_append_only && note.log_lacks_save ? StoreMark() : note.equal_at;
+}
+
+// Such a file may be a backup that was put back, or belong to a Redis that shares the folder.
+Result<void> DumpSaver::check_files_are_known() const {
+  Result<DataFiles> files = find_data_files(options_.files);
+  if (files) files = StoreNote::read(options_.store).find_changed(*files, options_.files, options_.store);
+  if (!files) return fail(files.error());
+  if (files->empty()) return {};
+  return fail(ErrorCode::precondition, "another program has written " + files->front().name +
+                                           ". Send SAVE to replace it, or restart the server to choose");
+}
+
+Task<void> DumpSaver::run(std::shared_ptr<Progress> progress, Cause cause) {
   const MonotonicTime begun = MonotonicClock::now();
-  const Result<void> saved = co_await save(*progress);
+  const Result<void> saved = co_await save(*progress, cause);
   remove_unfinished();
+  read_saved_mark();
   if (saved) log::info("saved", {{"file", (options_.files.folder / options_.files.dump).string()}});
   else log::error("the dump was not saved", {{"reason", saved.error().message}});
+  const MonotonicTime ended = MonotonicClock::now();
+  rests_until_ = ended + rest_after_save(ended - begun, !saved);
+  if (saved) saved_at_ = begun;  // The dump is of that moment.
   const MutexLock lock(mutex_);
   state_.is_saving = false;
-  state_.last_duration_seconds = (MonotonicClock::now() - begun) / std::chrono::seconds(1);
+  state_.last_duration_seconds = (ended - begun) / std::chrono::seconds(1);
   state_.has_last_failed = !saved;
   if (saved) {
     ++state_.saves;
@@ -244,7 +308,8 @@ Task<void> DumpSaver::run(std::shared_ptr<Progress> progress) {
 }
 
 // The mark comes before the moment, so a write between them counts as not saved.
-Task<Result<void>> DumpSaver::save(Progress& progress) {
+Task<Result<void>> DumpSaver::save(Progress& progress, Cause cause) {
+  if (auto known = cause == Cause::command ? Result<void>() : check_files_are_known(); !known) co_return known;
   const Result<void> settled = co_await options_.settle();
   if (!settled) co_return settled;
   const Deadline deadline = Deadline::after(MonotonicClock::now(), std::chrono::minutes(1));
@@ -257,7 +322,7 @@ Task<Result<void>> DumpSaver::save(Progress& progress) {
   NewFiles files(options_);
   if (auto opened = files.open(); !opened) co_return opened;
   const WriteBytes write = [&](std::string_view bytes) {
-    return is_closing_ ? fail(ErrorCode::unavailable, "the server stops") : files.write(bytes);
+    return is_closing_ && cause != Cause::stop ? fail(ErrorCode::unavailable, "the server stops") : files.write(bytes);
   };
   const redis_files::ItemSizes sizes = StoreNote::read(options_.store).item_sizes;
   const Result<void> dumped = co_await dump_store(**moment, sizes, write);

@@ -2,11 +2,14 @@
 
 #include <algorithm>
 #include <initializer_list>
+#include <iterator>
 #include <utility>
 
 #include "core/counter_text.h"
 #include "core/redis_names.h"
 #include "core/text.h"
+#include "drop_in/default_user.h"
+#include "drop_in/save_points.h"
 #include "io/saved_text.h"
 #include "resp/commands/keyspace_events.h"
 #include "resp/config/directives.h"
@@ -29,6 +32,8 @@ class GivenDirectives {
   [[nodiscard]] const std::string& problems() const noexcept { return problems_; }
   void refuse(std::string_view name, std::string_view why) { refuse(*last_.at(name), why); }
 
+  void add_problem(std::string_view problem) { problems_.append("\n  ").append(problem); }
+
   [[nodiscard]] std::string ignored_names() const {
     std::string names;
     for (const auto& [name, directive] : last_) {
@@ -48,6 +53,17 @@ class GivenDirectives {
       for (const std::string_view name : rule.spellings_of(one.name)) values[std::string(name)] = *value;
     }
     return values;
+  }
+
+  // As in Redis, the lines add up, and an empty one removes all before it.
+  [[nodiscard]] static std::string save_points(const Directives& all) {
+    std::optional<std::string> points;
+    for (const Directive& one : all) {
+      if (one.name != "save") continue;
+      const bool is_empty = joined(one).find_first_of("0123456789") == std::string::npos;
+      points = is_empty ? "" : points.value_or("").empty() ? joined(one) : points.value_or("") + " " + joined(one);
+    }
+    return points.value_or(std::string(default_save_points));
   }
 
   // It also looks at those that a later one overrides.
@@ -145,8 +161,20 @@ std::vector<BindAddress> parse_addresses(std::string_view text) {
   return addresses;
 }
 
+void read_password(const Directives& all, GivenDirectives& given, RedisOptions& options) {
+  Directives users;
+  if (const std::string path = given.text("aclfile").value_or(""); !path.empty()) {
+    Result<Directives> lines = with_included_files({{"include", {options.files.folder / path}, "aclfile"}});
+    if (!lines) return given.refuse("aclfile", lines.error().message);
+    users = std::move(*lines);
+  }
+  std::ranges::copy_if(all, std::back_inserter(users), [](const Directive& one) { return one.name == "user"; });
+  const Result<std::string> password = password_by_acl(users, given.text("requirepass").value_or(""));
+  if (!password) return given.add_problem(password.error().message);
+  options.password = *password;
+}
+
 void read_access(GivenDirectives& given, RedisOptions& options) {
-  options.password = given.text("requirepass").value_or("");
   // Redis demands a client's certificate by default, and needs an authority for that.
   const auto is_set = [&given](std::string_view name) { return !given.text(name).value_or("").empty(); };
   const bool has_authority = is_set("tls-ca-cert-file") || is_set("tls-ca-cert-dir");
@@ -207,9 +235,14 @@ Result<RedisOptions> options_of(const Directives& directives) {
   GivenDirectives given(directives);
   RedisOptions options;
   read_file_options(given, options.files);
+  read_password(directives, given, options);
   read_access(given, options);
   read_reporting(given, options);
   read_expectations(given, options);
+  const std::string save_points = GivenDirectives::save_points(directives);
+  if (!resp::parse_setting({resp::SettingForm::Kind::save_points}, save_points)) {
+    given.refuse("save", "it takes pairs of seconds and changes");
+  }
   if (!given.problems().empty()) {
     return fail(ErrorCode::invalid_argument,
                 "these directives stop the start, and no file was changed:" + given.problems() +
@@ -217,6 +250,7 @@ Result<RedisOptions> options_of(const Directives& directives) {
   }
   options.is_tls_off = given.text("tls-port") && !GivenDirectives::has_other_than(directives, "tls-port", "0");
   options.live_settings = GivenDirectives::live_settings(directives);
+  options.live_settings["save"] = save_points;
   options.ignored = given.ignored_names();
   return options;
 }

@@ -16,11 +16,14 @@ constexpr std::string_view in_foreground =
     "leave it out; the server stays in the foreground and logs to standard error";
 constexpr std::string_view one_budget = "leave it out; --memory-budget bounds what clients hold";
 constexpr std::string_view no_replication = "there is no replication; several servers share a database; see --store";
+constexpr std::string_view no_acl_users =
+    "there are no ACL users. Keep only a password, or use --keys FILE; see 'armazem keys --help'";
 constexpr std::string_view own_tls = "use --tls-certificate FILE and --tls-key FILE, which apply to all ports";
 
 constexpr SettingForm any_count{};
 constexpr SettingForm any_size{SettingForm::Kind::memory};
 constexpr SettingForm any_text{SettingForm::Kind::text};
+constexpr SettingForm ways_to_stop{.kind = SettingForm::Kind::words, .words = "default, save, nosave, now, force"};
 constexpr SettingForm number_from(std::int64_t least, std::int64_t most = INT32_MAX) {
   return {SettingForm::Kind::number, least, most};
 }
@@ -50,12 +53,11 @@ constexpr auto directive_rules = std::to_array<DirectiveRule>({
              "send CONFIG SET notify-keyspace-events once; the store keeps it", mapped),
     settable("timeout", number_from(0), "send CONFIG SET timeout SECONDS", mapped),
     {"include", mapped, "use --config FILE, which is TOML"},
+    {"aclfile", mapped, no_acl_users, ""},
+    {"user", mapped, no_acl_users, {}, true},
+    settable("save", {SettingForm::Kind::save_points}, always_on_disk, mapped),
+    settable("shutdown-on-sigterm", ways_to_stop, {}, mapped),
 
-    {"aclfile", stops, "there are no ACL users. Keep only a password, or use --keys FILE; see 'armazem keys --help'",
-     ""},
-    {"user", stops,
-     "there are no ACL users. Keep only a password, or use --keys FILE; see 'armazem keys --help'. A line "
-     "'user default' that CONFIG REWRITE has added can go, if requirepass has its password"},
     {"redis-password", stops, "use --redis-password-file FILE, or the variable ARMAZEM_REDIS_PASSWORD"},
     {"rename-command", stops, "commands cannot be renamed or hidden. Leave it out if clients may use that command"},
     {"replicaof|slaveof", stops, no_replication, "no one"},
@@ -72,7 +74,6 @@ constexpr auto directive_rules = std::to_array<DirectiveRule>({
     {"daemonize", stops, in_foreground, "no"},
     {"unixsocketgroup", stops, "leave it out; give the socket's directory that group and the setgid bit", ""},
 
-    settable("save", {SettingForm::Kind::save_points}, always_on_disk),
     settable("appendfsync", one_of("everysec, always, no"), always_on_disk),
     settable("stop-writes-on-bgsave-error", one_of(yes_or_no), always_on_disk),
     {"maxmemory", harmless, "the data is on disk; --block-cache SIZE sets the memory that caches it"},
@@ -133,8 +134,7 @@ constexpr auto directive_rules = std::to_array<DirectiveRule>({
     settable("repl-diskless-load", one_of("disabled, on-empty-db, swapdb")),
     settable("propagation-error-behavior", one_of("ignore, panic, panic-on-replicas")),
     settable("cluster-preferred-endpoint-type", one_of("ip, hostname, unknown-endpoint")),
-    settable("shutdown-on-sigint shutdown-on-sigterm",
-             {.kind = SettingForm::Kind::words, .words = "default, save, nosave, now, force"}),
+    settable("shutdown-on-sigint", ways_to_stop),
     settable("oom-score-adj-values", {SettingForm::Kind::oom_scores}),
     settable("latency-tracking-info-percentiles", {SettingForm::Kind::percentiles}),
     settable("proc-title-template bind-source-addr replica-announce-ip|slave-announce-ip cluster-announce-ip "

@@ -155,6 +155,11 @@ class Operator:
     def stop(self) -> None:
         self.volume.process.terminate()
         assert self.volume.process.wait(STOP_SECONDS) == 0
+        logs = self.volume.path / "appendonly.aof", self.volume.path / "appendonlydir/appendonly.aof.manifest"
+        leaves_old_log = "yes" not in self.flags and self.has_log and any(log.exists() for log in logs)
+        self.known.is_saved |= (
+            '"saved"' in self.volume.log().partition("saving before the stop")[2] and not leaves_old_log
+        )
         self.kill()
 
     def kill(self) -> None:

@@ -28,7 +28,7 @@ def test_a_file_as_editors_save_it(volume: Volume, encoding: str) -> None:
     with volume.ours("redis.conf", "--daemonize no", "--save", "60", "1", "--maxclients", "77") as redis:
         assert_password(redis, "a b#")
         assert redis("CONFIG", "GET", "maxclients", "notify-*", "dir")[1::2] == [bytes(volume.path), b"77", b"xE"]
-    assert "nothing is evicted" in volume.log() and "daemonize maxmemory replicaof save" in volume.log()
+    assert "nothing is evicted" in volume.log() and "daemonize maxmemory replicaof" in volume.log()
 
 
 @pytest.mark.parametrize(
@@ -58,7 +58,7 @@ def test_the_password_holds_and_is_not_shown(volume: Volume, arguments: list[str
         (f"--requirepas {SECRET}", "argument 1: requirepas"),
         ("--requirepass --appendonly yes", "exactly one value"),
         (f"--save 60 1 requirepass {SECRET}", "only numbers"),
-        (f"--user default on >{SECRET} --loadmodule x", "(?s)no ACL users.*no modules"),
+        (f"--user default on >{SECRET} --loadmodule x", "(?s)no modules.*no ACL users"),
         pytest.param(f"--requirepass {SECRET * 1000}", "requirepass: ", id="long-password"),
         ("--appendonly maybe", "yes no"),
         ("--databases 257", "1 to 256"),

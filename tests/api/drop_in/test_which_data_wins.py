@@ -1,9 +1,11 @@
 """Whatever happens to the volume between two starts, the server is never silently empty or stale."""
 
+import contextlib
 import os
 import re
 import shutil
 import subprocess
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -15,6 +17,26 @@ from support.wait import until
 
 AOF = ("--appendonly", "yes")
 both_kinds = pytest.mark.parametrize("kind", [(), AOF], ids=["dump", "aof"])
+
+
+class UnsavedVolume(Volume):
+    """Our server leaves writes that Redis's files lack. With a log, only a crash does that."""
+
+    @contextlib.contextmanager
+    def ours(self, *arguments: str, **variables: str) -> Iterator[RespConnection]:
+        if AOF[0] not in arguments:
+            with super().ours(*arguments, "--save", "", **variables) as redis:
+                yield redis
+            return
+        with self.starting(*arguments, **variables):
+            self.wait_until_ready()
+            with RespConnection(self.address) as redis:
+                yield redis
+
+
+@pytest.fixture
+def volume(tmp_path: Path, owns_process: None) -> Volume:
+    return UnsavedVolume(tmp_path)
 
 
 def visit(volume: Volume, expected: str, commands: str = "PING", *arguments: str, **variables: str) -> None:
@@ -58,8 +80,10 @@ def test_an_expiry_is_no_write(volume: Volume) -> None:
     visit(volume, "1")
 
 
-@both_kinds
-@pytest.mark.parametrize("restore", ["cp ../dump.rdb .", "cp -p ../dump.rdb .; chown -R $(id -u) ."])
+@pytest.mark.parametrize(
+    ("kind", "restore"),
+    [((), "cp ../dump.rdb ."), ((), "cp -p ../dump.rdb .; chown -R $(id -u) ."), (AOF, "cp ../dump.rdb .")],
+)
 def test_the_newest_backup_is_put_back(volume: Volume, kind: tuple[str, ...], restore: str) -> None:
     with volume.ours(*kind) as redis:
         send(redis, "SET a saved; SAVE; FLUSHALL")
