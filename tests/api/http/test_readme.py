@@ -22,11 +22,10 @@ NOT_RUN = {
     "docker run -d --name armazem --log-driver local -p 127.0.0.1:8000:8000 -p 127.0.0.1:6379:6379 -v armazem-data:/var/lib/armazem armazem":
         "needs that image; tests/shipped/docker runs it",
     "docker exec armazem cat /var/lib/armazem/api-key": "needs that container; tests/shipped/docker runs it",
-    "./start.sh --docker": "starts a whole cluster; tests/shipped/docker runs it",
+    "docker compose up": "starts a whole cluster; tests/shipped/docker runs it",
     "./start.sh --cluster": "starts 20 processes on fixed ports; tests/cluster/servers and tests/cluster/e2e start theirs",
     "./start.sh --cluster --status": "needs the cluster of the line before",
     "./stop.sh": "would stop a cluster that is not the test's",
-    "./stop.sh --docker": "would stop containers that are not the test's",
     "load/run.sh": "downloads JMeter; tests/shipped/load runs it with a few users",
 }
 
