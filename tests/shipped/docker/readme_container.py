@@ -13,7 +13,7 @@ from support.wait import until
 
 
 def lines_of(readme):
-    return re.findall(r"^(docker .*?)(?: +#.*)?$", (ROOT / readme).read_text("utf-8"), re.MULTILINE)
+    return re.findall(r"^(docker (?!compose ).*?)(?: +#.*)?$", (ROOT / readme).read_text("utf-8"), re.MULTILINE)
 
 
 class Reader:
