@@ -37,10 +37,15 @@ armazem_layer(resp
     config/live_settings.cc
     config/setting_forms.cc
     connection.cc
-    connection_close.cc connection_deliveries.cc connection_pipeline.cc connection_runs.cc
+    link/backpressure.cc
+    link/close_watch.cc
+    link/delivery_watch.cc
+    link/link.cc
+    link/request_reader.cc
+    link/submitter.cc
+    execution/answer_queue.cc
     execution/blocking_runner.cc
     execution/cost_meter.cc
-    execution/held_runs.cc
     execution/plain_gets.cc
     execution/planner.cc
     execution/run.cc

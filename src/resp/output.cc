@@ -65,7 +65,7 @@ void Output::end_write(const io::IoResult& result) {
   if (sending_.capacity() > idle_buffer_bytes_max) free_buffer(sending_);
   if (result.error == 0) return;
   abandon();
-  owner_.on_write_error();
+  events_.on_write_error();
 }
 
 Task<void> Output::keep_writing() {
@@ -74,7 +74,7 @@ Task<void> Output::keep_writing() {
     const io::IoResult result = co_await write;
     end_write(result);
   } while (begin_write());
-  owner_.on_drained();
+  events_.on_drained();
 }
 
 }  // namespace armazem::resp

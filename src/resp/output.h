@@ -2,7 +2,7 @@
 //
 // Any code on the connection's loop may append whole answers to `buffer()` and call `send()`, also while the connection
 // reads or waits for a command. A coroutine of its own waits for the socket, and only if the socket is full. The output
-// has no limit of its own: the caller counts `unsent()` against the client's share.
+// has no limit of its own: the caller counts `unsent()` against its permit.
 //
 // Thread rule: the loop that owns the socket.
 #pragma once
@@ -11,9 +11,11 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <list>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "async/scope.h"
 #include "io/io_handle.h"
@@ -23,20 +25,14 @@ namespace armazem::resp {
 
 class Output {
  public:
-  class Owner {
-   public:
-    // A write has failed, so the client is gone.
-    virtual void on_write_error() = 0;
-    // The output had to wait for the socket, and is empty now.
-    virtual void on_drained() = 0;
-
-   protected:
-    ~Owner() = default;
+  struct Events {
+    std::function<void()> on_write_error;  // A write has failed, so the client is gone.
+    std::function<void()> on_drained;  // The output had to wait for the socket, and is empty now.
   };
 
   // A write may wait `timeout` for the client. The references must outlive the output.
-  Output(io::IoHandle& socket, const ListenerLoop& on, std::chrono::milliseconds timeout, Owner& owner) noexcept
-      : socket_(socket), on_(on), timeout_(timeout), owner_(owner), writer_(on.loop) {}
+  Output(io::IoHandle& socket, const ListenerLoop& on, std::chrono::milliseconds timeout, Events events) noexcept
+      : socket_(socket), on_(on), timeout_(timeout), events_(std::move(events)), writer_(on.loop) {}
 
   // The reference stays valid, but `send` takes the contents.
   [[nodiscard]] std::string& buffer() noexcept { return gathered_; }
@@ -75,7 +71,7 @@ class Output {
   io::IoHandle& socket_;
   const ListenerLoop& on_;
   const std::chrono::milliseconds timeout_;
-  Owner& owner_;
+  const Events events_;
   std::string gathered_;  // It grows while `sending_` is written.
   // A backlog is kept in pieces. One buffer would be copied as it grows, and freed only when all of it has been sent.
   std::list<std::string> queued_;

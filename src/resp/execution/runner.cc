@@ -90,13 +90,13 @@ struct Runner::Advance {
   std::shared_ptr<Run> run;
   std::string& out;
   std::size_t unsent;
-  HeldRuns* held;
+  AnswerQueue* held;
   StoreWait wait;
   std::size_t slots = 0;  // A large run has this many different keys.
   Progress progress = {};
   std::optional<MonotonicTime> first_memory_pause = {};
 
-  [[nodiscard]] bool has_held() const noexcept { return held != nullptr && !held->empty(); }
+  [[nodiscard]] bool has_held() const noexcept { return held != nullptr && held->has_held(); }
   void keep_first(std::size_t steps) {
     if (steps < run->steps.size()) progress.rest = joined(run->split_off(steps), progress.rest);
   }
@@ -107,7 +107,7 @@ struct Runner::Advance {
   }
 };
 
-Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& out, std::size_t unsent, HeldRuns* held) {
+Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& out, std::size_t unsent, AnswerQueue* held) {
   Advance state{std::move(run), out, unsent, held, StoreWait(session_)};
   if (state.run->is_divided) state.keep_first_unit();
   // A small read must not wait because an earlier one was large.
@@ -145,7 +145,7 @@ Task<Runner::RunDone> Runner::attempt(Advance& state) {
   run.held_bytes_max = state.held != nullptr && may_be_held(run) ? state.held->room(state.unsent) : 0;
   if (state.has_held() && run.held_bytes_max == 0) {
     waited = true;
-    co_await state.held->drain();
+    co_await state.held->settle();
   }
   if (run.is_large && state.slots == 0) state.slots = co_await count_different_keys(run, session_.shares.turn());
   run.follows = state.has_held() ? state.held->last_ticket() : nullptr;
@@ -156,7 +156,7 @@ Task<Runner::RunDone> Runner::attempt(Advance& state) {
     done = co_await std::move(submitting);
     submitted_ = nullptr;
   }
-  if (state.has_held() && !run.ticket) co_await state.held->drain();
+  if (state.has_held() && !run.ticket) co_await state.held->settle();
   // The pops may need the overdraft.
   if (announcement_ && done && !session_.requester.has_overdraft())
     co_await announcement_->served(Deadline::after(MonotonicClock::now(), serving_time_max));

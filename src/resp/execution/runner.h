@@ -12,7 +12,7 @@
 #include <optional>
 #include <string>
 
-#include "resp/execution/held_runs.h"
+#include "resp/execution/answer_queue.h"
 #include "resp/execution/next_attempt.h"
 #include "resp/execution/run.h"
 #include "resp/session/store_wait.h"
@@ -43,9 +43,9 @@ class Runner {
   // Answers the first steps, usually all, into `out`, and leaves only these in `run`. After `failed`, the store may
   // still have `run`. `unsent`: bytes of earlier answers that the connection still holds.
   //
-  // With `held`, a write may end at its decision. Then `run` has a ticket and keeps its answers, and the caller must add
+  // With `held`, a write may end at its decision. Then `run` has a ticket and keeps its answers, and the caller must hold
   // it there. In any other case, the held runs have been answered first.
-  Task<Progress> advance(std::shared_ptr<Run> run, std::string& out, std::size_t unsent, HeldRuns* held = nullptr);
+  Task<Progress> advance(std::shared_ptr<Run> run, std::string& out, std::size_t unsent, AnswerQueue* held = nullptr);
   // Call it for a run with a ticket when that has ended well.
   void take_answers(Run& run, std::string& out);
 

@@ -1,4 +1,4 @@
-#include "resp/execution/held_runs.h"
+#include "resp/execution/answer_queue.h"
 
 #include <algorithm>
 #include <utility>
@@ -7,12 +7,12 @@
 
 namespace armazem::resp {
 
-std::size_t HeldRuns::room(std::size_t unsent) const noexcept {
+std::size_t AnswerQueue::room(std::size_t unsent) const noexcept {
   if (held_.size() >= held_runs_max || steps_ > run_steps_max || needs_repeat()) return 0;
   return uncounted_answer_bytes - std::min(uncounted_answer_bytes, unsent + answer_bytes_);
 }
 
-void HeldRuns::add(Held held) {
+void AnswerQueue::hold(Held held) {
   answer_bytes_ += held.run->answers.size();
   steps_ += held.run->steps.size();
   held_.push_back(std::move(held));
@@ -20,7 +20,17 @@ void HeldRuns::add(Held held) {
   if (answering_.running() == 0) answering_.spawn(answer_all());
 }
 
-Task<void> HeldRuns::drain() {
+// Some clients send a pipeline and close without reading. The first write to them resets the connection, and the second
+// one ends it, with the rest of the pipeline. So holding answers must never add a write.
+void AnswerQueue::send() {
+  if (has_held()) {
+    held_.back().sends = true;
+  } else {
+    out_.send();
+  }
+}
+
+Task<void> AnswerQueue::settle() {
   co_await answering_.join();
   while (!held_.empty()) {
     Held first = take_first();
@@ -30,13 +40,13 @@ Task<void> HeldRuns::drain() {
   }
 }
 
-bool HeldRuns::needs_repeat() const noexcept {
+bool AnswerQueue::needs_repeat() const noexcept {
   if (held_.empty()) return false;
   const PendingCommit& commit = *held_.front().run->ticket;
   return commit.has_failed() && commit.result().error().code == ErrorCode::unavailable;
 }
 
-Task<void> HeldRuns::answer_all() {
+Task<void> AnswerQueue::answer_all() {
   while (!held_.empty() && !needs_repeat()) {
     held_.front().run->ticket->on_end([event = event_] { event->signal(); });
     while (!is_first_due()) co_await event_->wait();
@@ -45,15 +55,16 @@ Task<void> HeldRuns::answer_all() {
       sends = sends || held_.front().sends;
       answer_first();
     }
-    if (sends) owner_.send_held_answers();
+    // A client that has only closed its sending side gets them with the next ones, or at the end.
+    if (sends && !socket_.hung_up()) out_.send();
   }
 }
 
-bool HeldRuns::is_first_due() const noexcept {
+bool AnswerQueue::is_first_due() const noexcept {
   return held_.front().run->ticket->has_ended() || held_.front().deadline.expired(MonotonicClock::now());
 }
 
-HeldRuns::Held HeldRuns::take_first() noexcept {
+AnswerQueue::Held AnswerQueue::take_first() noexcept {
   Held first = std::move(held_.front());
   held_.pop_front();
   answer_bytes_ -= first.run->answers.size();
@@ -61,7 +72,7 @@ HeldRuns::Held HeldRuns::take_first() noexcept {
   return first;
 }
 
-void HeldRuns::answer_first() {
+void AnswerQueue::answer_first() {
   const Held first = take_first();
   const PendingCommit& commit = *first.run->ticket;
   const Result<void> committed =

@@ -1,5 +1,9 @@
-// The runs of one connection that the store has decided, but not synced (docs/adr/0059). The connection goes on with its
-// next writes meanwhile. Everything else must wait for them: a read would not see them, and an answer would pass theirs.
+// The answers of one connection, in the order of its commands. Only this class waits for the syncs of runs that the store has
+// decided ahead of them.
+//
+// At the front is the output, whose answers may be sent. Behind it are the *held* runs. Each one's answers move to the output
+// when its sync has ended. The connection goes on with its next writes meanwhile. Everything else must first `settle` the queue:
+// a read would not see the held writes, and an answer would pass theirs.
 //
 // Thread rule: the connection's loop.
 #pragma once
@@ -10,10 +14,11 @@
 
 #include "async/scope.h"
 #include "resp/execution/run.h"
+#include "resp/output.h"
 
 namespace armazem::resp {
 
-class HeldRuns {
+class AnswerQueue {
  public:
   struct Held {
     std::shared_ptr<Run> run;
@@ -27,30 +32,30 @@ class HeldRuns {
     virtual void answer_held(const Held& held, const Result<void>& committed) = 0;
     // It takes the place of `answer_held` for a run that has had no effect, because the store has dropped it.
     virtual Task<void> repeat_held(Held held, Error failure) = 0;
-    virtual void send_held_answers() = 0;
 
    protected:
     ~Owner() = default;
   };
 
-  // Both must outlive it.
-  HeldRuns(Executor& loop, Owner& owner) noexcept : owner_(owner), answering_(loop) {}
+  // The references must outlive it.
+  AnswerQueue(Executor& loop, const io::IoHandle& socket, Output& out, Owner& owner) noexcept
+      : socket_(socket), out_(out), owner_(owner), answering_(loop) {}
 
-  [[nodiscard]] bool empty() const noexcept { return held_.empty(); }
-  // Returns the size that the answers of one more run may have. No share counts held answers, so they must be few.
+  [[nodiscard]] bool has_held() const noexcept { return !held_.empty(); }
+  // Returns the size that the answers of one more run may have. No permit counts held answers, so they must be few.
   [[nodiscard]] std::size_t room(std::size_t unsent) const noexcept;
   // The run must have a ticket.
-  void add(Held held);
-  // The owner will be asked to send when all that are held now have been answered. There must be one.
-  void send_after_last() noexcept { held_.back().sends = true; }
+  void hold(Held held);
+  // Sends the answers so far, together, as soon as none of them is held.
+  void send();
   // Waits until all are answered. It must have been called before they are destroyed.
-  Task<void> drain();
-  // Only `drain` repeats a run, because a connection may have only one in the store at a time.
+  Task<void> settle();
+  // Only `settle` repeats a run, because a connection may have only one in the store at a time.
   [[nodiscard]] bool needs_repeat() const noexcept;
   [[nodiscard]] const CommitTicket& last_ticket() const noexcept { return held_.back().run->ticket; }
   // Makes it check the deadline.
   void nudge() {
-    if (!empty()) event_->signal();
+    if (has_held()) event_->signal();
   }
 
  private:
@@ -59,6 +64,8 @@ class HeldRuns {
   [[nodiscard]] Held take_first() noexcept;
   void answer_first();
 
+  const io::IoHandle& socket_;
+  Output& out_;
   Owner& owner_;
   std::list<Held> held_;
   std::size_t answer_bytes_ = 0;
