@@ -24,10 +24,12 @@ void Permit::belong_to(std::shared_ptr<Client> client) noexcept {
   charge_.client = std::bit_cast<std::uintptr_t>(client_.get());
 }
 
-// A request is copied once it is complete. A connection that asks for the overdraft may still have to receive much.
+// A request is copied once it is complete, and so is what a command gathers step by step. So the whole demand must be free,
+// not only its last step. A connection that asks for the overdraft may still have to receive much.
 Demand Permit::completed(Demand demand) const noexcept {
   demand.commit_bytes = commit_bytes_;
-  if (charge_.use == MemoryUse::requests) demand.unallocated_bytes = demand.bytes;
+  const bool is_copied = charge_.use == MemoryUse::requests || charge_.use == MemoryUse::answers;
+  if (is_copied) demand.unallocated_bytes = demand.bytes;
   if (demand.source == Source::overdraft) demand.unallocated_bytes = guaranteed();
   return demand;
 }

@@ -107,7 +107,8 @@ struct Runner::Advance {
   }
 };
 
-Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& out, std::size_t unsent, AnswerQueue* held) {
+Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& out, std::size_t unsent,
+                                       AnswerQueue* held) {
   Advance state{std::move(run), out, unsent, held, StoreWait(session_)};
   if (state.run->is_divided) state.keep_first_unit();
   // A small read must not wait because an earlier one was large.

@@ -26,6 +26,7 @@ constexpr std::size_t listed_key_work = 512;
 
 struct ListedNames {
   std::vector<std::string> names;
+  std::size_t bytes = 0;  // The names take this much memory.
   std::string position;  // It is empty at the end.
   bool is_in_doubt = false;  // The pattern could not decide about a long name, so the names are incomplete.
 };
@@ -49,6 +50,8 @@ bool take_names(Call& call, const KeyListing& listing, const NameSearch& search,
     if (match == Match::no || missing_right(call.script->api_key.get(), search.wanted, name)) continue;
     listed.is_in_doubt = match == Match::unknown;
     if (listed.is_in_doubt) return false;
+    listed.bytes += name.size() + 3 * sizeof(name);  // The vector doubles as it grows.
+    if (!call.meter.hold(CostMeter::Memory::members, listed.bytes)) return false;
     listed.names.push_back(std::move(name));
   }
   const std::optional<std::string>& next = listing.next_after;
@@ -113,7 +116,10 @@ bool is_certain(Call& call, const ListedNames& listed) {
 
 void reply_listed(Call& call, const ListedNames& listed) {
   call.reply.array(listed.names.size());
-  for (const std::string& name : listed.names) call.reply.bulk(name);
+  for (const std::string& name : listed.names) {
+    if (!call.spend()) return;
+    call.reply.bulk(name);
+  }
 }
 
 Key key_of_cursor(const Call& call, std::uint64_t cursor) {

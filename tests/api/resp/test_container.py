@@ -391,3 +391,18 @@ def test_reads_that_fit_alone_wait_for_each_other(connect_redis: Connect) -> Non
         for _ in range(3):
             for answer in pool.map(lambda redis: redis("HGETALL", "hash"), readers):
                 assert not is_error(answer) and len(answer) == 500_000
+
+
+@pytest.mark.slow
+def test_a_listing_of_keys_ends_before_the_memory_does(connect_redis: Connect) -> None:
+    with contained_server(128) as server:
+        redis = connect_redis(server)
+        for first in range(0, 200_000, 1_000):
+            assert redis("MSET", *(word for key in range(first, first + 1_000) for word in (f"{key:0310d}", 1))) == "OK"
+        assert_error(redis("KEYS", "*"), "ERR", "--memory-budget")
+        assert_error(redis("EVAL", "return #redis.call('KEYS', '*')", 0), "ERR", "--memory-budget")
+        for cursor, names in (
+            redis("SCAN", 0, "COUNT", 10**7),
+            redis("EVAL", "return redis.call('SCAN', 0, 'COUNT', 1e7)", 0),
+        ):
+            assert cursor != b"0" and names
