@@ -407,7 +407,6 @@ struct ServerNode {
     }
     if (admin_server) admin_server->listener().stop(std::chrono::milliseconds(0));
     if (cut > 0) log::warn("connections were cut at the end of the grace time", {{"connections", cut}});
-    if (saver) saver->save_at_stop();
   }
 };
 
@@ -476,7 +475,7 @@ Result<void> serve(const Settings& settings, const WaitForEnd& wait_for_end) {
   });
   node.stop();
   if (node.tiers.archiver) node.tiers.archiver->note_clean_stop();
-  return {};
+  return node.saver ? node.saver->save_at_stop() : Result<void>();
 }
 
 }  // namespace armazem

@@ -5,6 +5,8 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
+#include <csignal>
 #include <iomanip>
 #include <limits>
 #include <span>
@@ -27,6 +29,14 @@ constexpr std::chrono::milliseconds save_point_interval{100};
 
 fs::path unfinished_path(const FileOptions& options, const fs::path& name) {
   return options.folder / name.parent_path() / ("temp-armazem-" + name.filename().string());
+}
+
+// Linux grants a write lease only to the sole user of a file. Without the right to ask, the answer is no.
+bool is_open_elsewhere(const fs::path& path) {
+  const Result<io::File> file = io::File::open(path, O_RDONLY);
+  if (!file) return false;
+  ::fcntl(file->descriptor(), F_SETSIG, SIGURG);  // The usual signal for a broken lease would end the process.
+  return ::fcntl(file->descriptor(), F_SETLEASE, F_WRLCK) != 0 && errno == EAGAIN;
 }
 
 // The files of one SAVE. The log is a copy and no link, because Redis appends to it.
@@ -232,21 +242,24 @@ DumpSaver::State DumpSaver::state() const {
   return state_;
 }
 
-void DumpSaver::save_at_stop() {
+Result<void> DumpSaver::save_at_stop() {
   is_closing_ = true;
   resp::SettingValues settings = options_.settings();
-  if (saves_at_stop(settings["save"], settings["shutdown-on-sigterm"], options_.files.is_append_only)) {
-    io::run_to_end(loops_[0], save_last());
-  }
+  if (!saves_at_stop(settings["save"], settings["shutdown-on-sigterm"], options_.files.is_append_only)) return {};
+  const auto progress = std::make_shared<Progress>();
+  io::run_to_end(loops_[0], save_last(progress));
+  // The files of another program are left alone on purpose.
+  if (progress->stage != Stage::failed || !check_files_are_ours()) return {};
+  return fail(ErrorCode::unavailable, "the store has all writes, but Redis's files lack some: " + progress->error);
 }
 
-Task<void> DumpSaver::save_last() {
+Task<void> DumpSaver::save_last(std::shared_ptr<Progress> progress) {
   while (state().is_saving) co_await sleep_until(MonotonicClock::now() + save_point_interval / 10);
   const std::uint64_t changes = co_await unsaved_changes();
   const bool has_files = !find_data_files(options_.files).value_or(DataFiles()).empty();
   if (changes == 0 && has_files) co_return;
   log::info("saving before the stop");
-  co_await run(std::make_shared<Progress>(), Cause::stop);
+  co_await run(std::move(progress), Cause::stop);
 }
 
 Task<void> DumpSaver::follow_save_points() {
@@ -275,9 +288,16 @@ void DumpSaver::read_saved_mark() {
 }
 
 // Such a file may be a backup that was put back, or belong to a Redis that shares the folder.
-Result<void> DumpSaver::check_files_are_known() const {
+Result<void> DumpSaver::check_files_are_ours() const {
   Result<DataFiles> files = find_data_files(options_.files);
-  if (files) files = StoreNote::read(options_.store).find_changed(*files, options_.files, options_.store);
+  if (!files) return fail(files.error());
+  const auto is_in_use = [this](const DataFile& file) {
+    return file.kind != FileKind::dump && is_open_elsewhere(options_.files.folder / file.name);
+  };
+  if (const auto used = std::ranges::find_if(*files, is_in_use); used != files->end()) {
+    return fail(ErrorCode::precondition, "another program, such as a running Redis, has " + used->name + " open");
+  }
+  files = StoreNote::read(options_.store).find_changed(*files, options_.files, options_.store);
   if (!files) return fail(files.error());
   if (files->empty()) return {};
   return fail(ErrorCode::precondition, "another program has written " + files->front().name +
@@ -309,7 +329,7 @@ Task<void> DumpSaver::run(std::shared_ptr<Progress> progress, Cause cause) {
 
 // The mark comes before the moment, so a write between them counts as not saved.
 Task<Result<void>> DumpSaver::save(Progress& progress, Cause cause) {
-  if (auto known = cause == Cause::command ? Result<void>() : check_files_are_known(); !known) co_return known;
+  if (auto known = cause == Cause::command ? Result<void>() : check_files_are_ours(); !known) co_return known;
   const Result<void> settled = co_await options_.settle();
   if (!settled) co_return settled;
   const Deadline deadline = Deadline::after(MonotonicClock::now(), std::chrono::minutes(1));

@@ -43,18 +43,18 @@ class DumpSaver final : public resp::Saver {
   std::shared_ptr<const Progress> begin() override;
   [[nodiscard]] State state() const override;
   // Call it when no client is served any more. It blocks until the files have all writes, if the settings ask for that.
-  void save_at_stop();
+  Result<void> save_at_stop();
 
  private:
   Task<void> follow_save_points();
-  Task<void> save_last();
+  Task<void> save_last(std::shared_ptr<Progress> progress);
   // Returns how many changes the files lack. The number is huge if they are of another store.
   Task<std::uint64_t> unsaved_changes();
   enum class Cause : std::uint8_t { command, save_point, stop };
   std::shared_ptr<const Progress> begin(Cause cause);
   Task<void> run(std::shared_ptr<Progress> progress, Cause cause);
   Task<Result<void>> save(Progress& progress, Cause cause);
-  [[nodiscard]] Result<void> check_files_are_known() const;
+  [[nodiscard]] Result<void> check_files_are_ours() const;
   void read_saved_mark();
   void remove_unfinished() const;
 

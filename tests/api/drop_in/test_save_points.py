@@ -5,6 +5,8 @@ import shutil
 import pytest
 
 from support.redis_volume import Volume, send
+from support.resp import RespConnection
+from support.server import STOP_SECONDS
 from support.wait import until
 
 
@@ -76,6 +78,26 @@ def test_a_backup_that_is_put_back_is_not_saved_over(volume, tmp_path, is_stoppe
         shutil.copy(backup, volume.dump)
     with volume.ours(ARMAZEM_KEEP="" if is_stopped else volume.choice("redis")) as redis:
         assert redis("GET", "a") == b"saved"
+
+
+def test_a_trial_leaves_the_log_of_a_running_redis_alone(volume, tmp_path_factory):
+    trial = Volume(tmp_path_factory.mktemp("trial"))
+    with volume.theirs("--appendonly", "yes", "--appendfsync", "always") as redis:
+        send(redis, "SET real 1")
+        with trial.ours("--dir", str(volume.path), "--appendonly", "yes") as ours:
+            send(ours, "DEL real")
+        send(redis, "SET later 1")
+    assert keys_in_redis(volume, "--appendonly", "yes") == 2
+
+
+def test_a_stop_that_cannot_save_fails(volume):
+    with volume.starting():
+        volume.wait_until_ready()
+        with RespConnection(volume.address) as redis:
+            send(redis, "SET a 1")
+        (volume.path / "temp-armazem-dump.rdb").mkdir()
+        volume.process.terminate()
+        assert volume.process.wait(STOP_SECONDS) == 1 and "the store has all writes" in volume.log()
 
 
 def test_points_come_in_pairs(volume):
