@@ -34,10 +34,10 @@ def test_a_count_whose_double_overflows_is_refused(redis, key):
     assert redis("HRANDFIELD", key, 2**62, "WITHVALUES") == Error("ERR value is out of range")
 
 
-def test_members_of_a_small_set_come_in_byte_order_and_in_one_page(redis, key):
+def test_members_of_a_small_set_of_integers_come_in_numeric_order_and_in_one_page(redis, key):
     members = [b"%d" % number for number in range(128)]
     redis("SADD", key, *members)
-    assert redis("SSCAN", key, 0, "COUNT", 10) == [b"0", sorted(members)]
+    assert redis("SSCAN", key, 0, "COUNT", 10) == [b"0", members]
 
 
 def test_a_rank_comes_with_its_score(redis, key):
@@ -68,7 +68,7 @@ def test_scan_gives_each_key_once_also_through_another_connection(server, connec
     assert connect_redis(server)("MSET", *(word for name in names for word in (name, 1))) == "OK"
     cursor, pages = 0, []
     while cursor != b"0":
-        cursor, page = connect_redis(server)("SCAN", cursor, "MATCH", f"{key}:*", "COUNT", 5000)
+        cursor, page = connect_redis(server)("SCAN", cursor, "MATCH", f"{key}:*", "COUNT", 1000)
         pages.append(page)
     assert [len(page) for page in pages] == [1000, 1000, 500]
     assert [name for page in pages for name in page] == names

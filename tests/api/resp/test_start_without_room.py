@@ -1,5 +1,6 @@
 """A start needs no more room than a running server."""
 
+import errno
 import os
 import shutil
 
@@ -29,8 +30,13 @@ def store_values(redis):
 
 
 def leave_free(disk, free):
+    """A running server allocates room too, so the ballast grows in steps, and a step may find the disk full."""
     with (disk.seen / "ballast").open("ab") as ballast:
-        os.posix_fallocate(ballast.fileno(), ballast.tell(), shutil.disk_usage(disk.seen).free - free)
+        while (excess := shutil.disk_usage(disk.seen).free - free) > 0:
+            try:
+                os.posix_fallocate(ballast.fileno(), os.fstat(ballast.fileno()).st_size, min(excess, MiB))
+            except OSError as error:
+                assert error.errno == errno.ENOSPC
 
 
 def assert_reads_and_then_writes(redis, disk):
