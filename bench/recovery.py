@@ -30,7 +30,7 @@ def table_of(heading: str, rows: list[list[str]]) -> str:
 
 def section(report: str) -> str:
     counts = re.match(r"(\d+) faults of (\d+) kinds", report)
-    command = re.search(r"`(\./test\.sh faults .*)`", report)
+    command = re.search(r"`(\./test\.sh random/faults .*)`", report)
     if not counts or not command:
         raise ValueError("it is not the report of a campaign")
     if "FAILED" in report or not re.search(r": 0 violations, 0 time-outs", report):
