@@ -45,7 +45,7 @@ if(ARMAZEM_SWAGGER_UI)
   # The console links to the operations guide, and the guide to the other documents.
   find_program(ARMAZEM_NODE NAMES node nodejs REQUIRED)
   # The guide has no folders, so a page keeps its address when it moves to another one.
-  set(folders use operate cluster reference internals)
+  set(folders understand use operate cluster reference internals)
   list(TRANSFORM folders REPLACE ".+" "${assets_source}/../docs/\\0/*.md" OUTPUT_VARIABLE patterns)
   file(GLOB documents CONFIGURE_DEPENDS "${assets_source}/../docs/*.md" ${patterns})
   set(pages)

@@ -8,7 +8,7 @@ const { Marked } = await import(pathToFileURL(marked));
 const names = new Set(files.map((file) => basename(file, '.md')));
 if (names.size !== files.length) throw new Error('Two pages in docs/ have the same file name. Rename one of them.');
 
-const linkToPage = /^(?:(?:\.\.\/)?(?:use|operate|cluster|reference|internals)\/)?([\w-]+)\.md(#.*)?$/;
+const linkToPage = /^(?:(?:\.\.\/)?(?:understand|use|operate|cluster|reference|internals)\/)?([\w-]+)\.md(#.*)?$/;
 
 /** As on GitHub, so that links between the documents lead to the same places. */
 const slug = (text) => text.toLowerCase().replace(/<[^>]*>/g, '').replace(/[^\p{L}\p{N}\- _]/gu, '').replaceAll(' ', '-');

@@ -25,7 +25,6 @@ NOT_RUN = {
     "docker compose up": "starts a whole cluster; tests/shipped/docker runs it",
     "./start.sh --cluster": "starts 20 processes on fixed ports; tests/cluster/servers and tests/cluster/e2e start theirs",
     "./start.sh --cluster --status": "needs the cluster of the line before",
-    "./stop.sh": "would stop a cluster that is not the test's",
     "load/run.sh": "downloads JMeter; tests/shipped/load runs it with a few users",
 }
 

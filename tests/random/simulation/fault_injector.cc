@@ -78,7 +78,7 @@ void FaultInjector::strike_process(const Fault& fault) {
       world_.count(Seen::clock_far);
       Process* const process = links.process;
       // A server that is ahead by the retention takes a token for that of a purged record
-      // (docs/cluster/cluster-guarantees.md).
+      // (docs/use/guarantees.md#in-a-cluster).
       const std::int64_t most_ms = fault.of_worker ? fault.by_ms : settings_.worker.retention.count() / 2;
       const std::int64_t by_ms = std::max<std::int64_t>(std::min(fault.by_ms, most_ms), -3'600'000);
       process->step_clock(by_ms);
