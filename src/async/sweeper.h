@@ -36,10 +36,12 @@ class Sweeper {
   void stop_waiting_at(MonotonicTime time) noexcept { latest_ = time; }
   [[nodiscard]] MonotonicTime latest() const noexcept { return latest_; }
 
-  // Until `finish`, and up to one period longer.
+  // Runs until `finish`, and up to one pause longer. The pauses begin short, so that a quick command also ends quickly.
   Task<void> run() {
+    std::chrono::microseconds pause = std::chrono::milliseconds(1);
     while (!finishing_) {
-      co_await sleep_until(now() + period);
+      co_await sleep_until(now() + pause);
+      pause = std::min<std::chrono::microseconds>(pause + pause / 4, period);
       for (Sweepable* one : all_) one->sweep(now());
     }
   }
