@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <cmath>
+#include <functional>
 #include <limits>
 #include <numbers>
 #include <span>
@@ -52,6 +53,23 @@ std::uint64_t element_hash(std::string_view bytes) noexcept {
   return folded(folded(hash) * factor);
 }
 
+// An element raises one register to at least its rank.
+struct RegisterRank {
+  std::size_t index;
+  std::uint8_t rank;
+};
+
+RegisterRank rank_of(std::string_view element) noexcept {
+  const std::uint64_t hash = element_hash(element);
+  const std::uint64_t pattern = hash >> index_bits | std::uint64_t{1} << pattern_bits;
+  return {hash % HyperLogLog::register_count, static_cast<std::uint8_t>(std::countr_zero(pattern) + 1)};
+}
+
+unsigned group_at(std::string_view packed, std::size_t offset) noexcept {
+  const auto byte = [&](std::size_t i) { return unsigned{static_cast<unsigned char>(packed[offset + i])}; };
+  return byte(0) | byte(1) << 8U | byte(2) << 16U;
+}
+
 std::string header_of(char encoding) {
   std::string header(magic);
   header.push_back(encoding);
@@ -86,13 +104,31 @@ double tau(double x) noexcept {
   }
 }
 
+// It has the number of registers for each value.
+using RankHistogram = std::array<unsigned, register_max + 1>;
+
+std::int64_t estimate_of(const RankHistogram& histogram) noexcept {
+  constexpr double all = HyperLogLog::register_count;
+  double sum = all * tau((all - histogram[pattern_bits + 1]) / all);
+  for (unsigned rank = pattern_bits; rank >= 1; --rank) sum = (sum + histogram[rank]) / 2;
+  sum += all * sigma(histogram[0] / all);
+  constexpr double numerator = all * all / (2 * std::numbers::ln2);
+  // Only a value that was made by hand has such full registers.
+  if (sum * 0x1p62 <= numerator) return std::numeric_limits<std::int64_t>::max();
+  return std::llround(numerator / sum);
+}
+
+bool is_dense_value(std::string_view stored) noexcept {
+  return stored.size() == dense_bytes && stored.starts_with(magic) && stored[magic.size()] == dense_encoding;
+}
+
 }  // namespace
 
 HyperLogLog::Check HyperLogLog::merge(std::string_view stored) noexcept {
   if (stored.size() < header_bytes || !stored.starts_with(magic)) return Check::other_value;
   const char encoding = stored[magic.size()];
   if (encoding == sparse_encoding) return merge_sparse(stored.substr(header_bytes)) ? Check::valid : Check::malformed;
-  if (encoding != dense_encoding || stored.size() != dense_bytes) return Check::other_value;
+  if (!is_dense_value(stored)) return Check::other_value;
   merge_dense(stored.substr(header_bytes));
   return Check::valid;
 }
@@ -100,7 +136,7 @@ HyperLogLog::Check HyperLogLog::merge(std::string_view stored) noexcept {
 void HyperLogLog::merge_dense(std::string_view packed) noexcept {
   is_dense_ = true;
   for (std::span<std::uint8_t> rest = registers_; !rest.empty(); rest = rest.subspan(group_registers)) {
-    std::uint64_t group = little_endian(packed.substr(0, group_bytes));
+    unsigned group = group_at(packed, 0);
     packed.remove_prefix(group_bytes);
     for (std::uint8_t& one : rest.first<group_registers>()) {
       one = std::max(one, static_cast<std::uint8_t>(group & register_max));
@@ -131,26 +167,16 @@ bool HyperLogLog::merge_sparse(std::string_view runs) noexcept {
 }
 
 bool HyperLogLog::add(std::string_view element) noexcept {
-  const std::uint64_t hash = element_hash(element);
-  const std::uint64_t pattern = hash >> index_bits | std::uint64_t{1} << pattern_bits;
-  const auto rank = static_cast<std::uint8_t>(std::countr_zero(pattern) + 1);
-  std::uint8_t& one = registers_[hash % register_count];
-  if (rank <= one) return false;
-  one = rank;
+  const auto [index, rank] = rank_of(element);
+  if (rank <= registers_[index]) return false;
+  registers_[index] = rank;
   return true;
 }
 
 std::int64_t HyperLogLog::count() const noexcept {
-  std::array<unsigned, register_max + 1> histogram{};
+  RankHistogram histogram{};
   for (const std::uint8_t one : registers_) ++histogram[one];
-  constexpr double all = register_count;
-  double sum = all * tau((all - histogram[pattern_bits + 1]) / all);
-  for (unsigned rank = pattern_bits; rank >= 1; --rank) sum = (sum + histogram[rank]) / 2;
-  sum += all * sigma(histogram[0] / all);
-  constexpr double numerator = all * all / (2 * std::numbers::ln2);
-  // Only a value that was made by hand has such full registers.
-  if (sum * 0x1p62 <= numerator) return std::numeric_limits<std::int64_t>::max();
-  return std::llround(numerator / sum);
+  return estimate_of(histogram);
 }
 
 std::string HyperLogLog::encode() const {
@@ -188,5 +214,40 @@ std::optional<std::string> HyperLogLog::encode_sparse() const {
   }
   return out;
 }
+
+std::optional<DenseHyperLogLog> DenseHyperLogLog::of(std::string_view stored) noexcept {
+  if (!is_dense_value(stored)) return std::nullopt;
+  return DenseHyperLogLog(stored.substr(header_bytes));
+}
+
+bool DenseHyperLogLog::add(std::string_view element) {
+  const auto [index, rank] = rank_of(element);
+  const std::size_t offset = index / group_registers * group_bytes;
+  const std::size_t shift = index % group_registers * register_bits;
+  unsigned group = group_at(packed(), offset);
+  if (rank <= (group >> shift & register_max)) return false;
+  group = (group & ~(register_max << shift)) | unsigned{rank} << shift;
+  if (changed_.empty()) changed_ = stored_;
+  for (std::size_t i = 0; i < group_bytes; ++i) changed_[offset + i] = static_cast<char>(group >> (8 * i));
+  return true;
+}
+
+// Neighbours are often equal. With one histogram for each place in a group, their increments do not wait for each other.
+std::int64_t DenseHyperLogLog::count() const noexcept {
+  std::array<RankHistogram, group_registers> places{};
+  const std::string_view bytes = packed();
+  for (std::size_t offset = 0; offset < bytes.size(); offset += group_bytes) {
+    const unsigned group = group_at(bytes, offset);
+    ++places[0][group & register_max];
+    ++places[1][group >> register_bits & register_max];
+    ++places[2][group >> (2 * register_bits) & register_max];
+    ++places[3][group >> (3 * register_bits) & register_max];
+  }
+  RankHistogram histogram{};
+  for (const RankHistogram& place : places) std::ranges::transform(histogram, place, histogram.begin(), std::plus());
+  return estimate_of(histogram);
+}
+
+std::string DenseHyperLogLog::encode() const { return header_of(dense_encoding).append(packed()); }
 
 }  // namespace armazem

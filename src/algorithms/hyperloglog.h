@@ -42,4 +42,22 @@ class HyperLogLog {
   bool is_dense_ = false;
 };
 
+// Gives the same results for one dense value, without unpacking its registers. It copies the value at the first change.
+class DenseHyperLogLog {
+ public:
+  // Returns nullopt for any other value. `stored` must outlive the result.
+  [[nodiscard]] static std::optional<DenseHyperLogLog> of(std::string_view stored) noexcept;
+  bool add(std::string_view element);
+
+  [[nodiscard]] std::int64_t count() const noexcept;
+  [[nodiscard]] std::string encode() const;
+
+ private:
+  explicit DenseHyperLogLog(std::string_view packed) noexcept : stored_(packed) {}
+  [[nodiscard]] std::string_view packed() const noexcept { return changed_.empty() ? stored_ : changed_; }
+
+  std::string_view stored_;
+  std::string changed_;
+};
+
 }  // namespace armazem

@@ -23,6 +23,24 @@ TEST(HyperLogLog, EstimatesTheSameInBothForms) {
   }
 }
 
+TEST(HyperLogLog, ADenseValueGivesTheSameWithoutBeingUnpacked) {
+  HyperLogLog unpacked;
+  EXPECT_FALSE(DenseHyperLogLog::of(unpacked.encode()));
+  std::string stored = std::string("HYLL\0", 5) + std::string(12'299, '\0');
+  ASSERT_EQ(unpacked.merge(stored), Check::valid);
+  for (int round = 0; round < 100; ++round) {
+    std::optional<DenseHyperLogLog> dense = DenseHyperLogLog::of(stored);
+    ASSERT_TRUE(dense);
+    for (int i = 0; i < round * 20; ++i) {
+      const std::string element = std::to_string(round * 1'000 + i);
+      ASSERT_EQ(dense->add(element), unpacked.add(element));
+    }
+    ASSERT_EQ(dense->count(), unpacked.count());
+    stored = dense->encode();
+    ASSERT_EQ(stored, unpacked.encode());
+  }
+}
+
 TEST(HyperLogLog, RunsMustCoverExactlyAllRegisters) {
   const std::string header = HyperLogLog().encode().substr(0, 16);
   EXPECT_EQ(HyperLogLog().merge(header + "\x7f\xfe\x80"), Check::valid);

@@ -28,32 +28,43 @@ std::optional<HyperLogLog> united_hyperloglogs(Call& call) {
 }
 
 // Returns false if it has answered with an error.
-bool save_hyperloglog(Call& call, const HyperLogLog& counter) {
-  std::string bytes = counter.encode();
+bool save_hyperloglog(Call& call, std::string bytes) {
   if (!call.fits(bytes.size())) return false;
   edit_string(call, call.entry(), std::move(bytes));
   call.notify(events::string, "pfadd");
   return true;
 }
 
-void pfadd(Call& call) {
-  std::optional<HyperLogLog> counter = united_hyperloglogs(call);
-  if (!counter) return;
-  bool has_changed = !call.entry().live;
-  for (const std::string_view element : call.arguments.subspan(2)) {
-    if (!call.spend(element.size())) return;
-    has_changed = counter->add(element) || has_changed;
+// Calls `use` with the union of the command's keys, unless it has answered or a limit is exceeded.
+void with_hyperloglog(Call& call, const auto& use) {
+  const auto first = call.entry_of(Shape::string);
+  if (!first) return;
+  std::optional<DenseHyperLogLog> dense = DenseHyperLogLog::of(first->bytes);
+  if (dense && call.key_count() == 1) {
+    if (call.spend(HyperLogLog::register_count)) use(*dense);
+  } else if (std::optional<HyperLogLog> united = united_hyperloglogs(call)) {
+    use(*united);
   }
-  if (!has_changed || save_hyperloglog(call, *counter)) call.reply.integer(has_changed);
+}
+
+void pfadd(Call& call) {
+  with_hyperloglog(call, [&call](auto& counter) {
+    bool has_changed = !call.entry().live;
+    for (const std::string_view element : call.arguments.subspan(2)) {
+      if (!call.spend(element.size())) return;
+      has_changed = counter.add(element) || has_changed;
+    }
+    if (!has_changed || save_hyperloglog(call, counter.encode())) call.reply.integer(has_changed);
+  });
 }
 
 void pfcount(Call& call) {
-  if (const std::optional<HyperLogLog> united = united_hyperloglogs(call)) call.reply.integer(united->count());
+  with_hyperloglog(call, [&call](const auto& counter) { call.reply.integer(counter.count()); });
 }
 
 void pfmerge(Call& call) {
   const std::optional<HyperLogLog> united = united_hyperloglogs(call);
-  if (united && save_hyperloglog(call, *united)) call.reply.ok();
+  if (united && save_hyperloglog(call, united->encode())) call.reply.ok();
 }
 
 constexpr auto hyperloglog_rows = std::to_array<Command>({
