@@ -38,7 +38,9 @@ class Database::FaultListener final : public rocksdb::EventListener {
   explicit FaultListener(Database& database) : database_(database) {}
 
   void OnBackgroundError(rocksdb::BackgroundErrorReason, rocksdb::Status* error) override {
-    if (stops_writes(*error)) database_.set_fault(to_error(*error, "the database stopped writing"));
+    if (!stops_writes(*error)) return;
+    const char* const what = error->IsNoSpace() ? "no room on the data disk" : "the database stopped writing";
+    database_.set_fault(to_error(*error, what));
   }
   // RocksDB begins a new log with each new write buffer.
   void OnMemTableSealed(const rocksdb::MemTableInfo&) override { database_.has_new_log_ = true; }
