@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 
 namespace armazem::resp {
 
@@ -47,6 +48,15 @@ class Reply {
   void set(std::size_t elements) { numbered(is_resp3() ? '~' : '*', static_cast<std::int64_t>(elements)); }
   void map(std::size_t pairs) {
     numbered(is_resp3() ? '%' : '*', static_cast<std::int64_t>(is_resp3() ? pairs : 2 * pairs));
+  }
+
+  // Takes what another reply has written. The longer of the two buffers stays, so a large answer never exists twice.
+  void adopt(std::string written) {
+    if (written.size() <= out_.size()) {
+      out_.append(written);
+    } else {
+      out_ = std::move(written.insert(0, out_));
+    }
   }
 
   void switch_to(Dialect dialect) noexcept { dialect_ = dialect; }

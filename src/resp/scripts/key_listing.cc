@@ -26,6 +26,7 @@ constexpr std::size_t listed_key_work = 512;
 
 struct ListedNames {
   std::vector<std::string> names;
+  std::size_t count = 0;
   std::size_t bytes = 0;  // The names take this much memory.
   std::string position;  // It is empty at the end.
   bool is_in_doubt = false;  // The pattern could not decide about a long name, so the names are incomplete.
@@ -36,6 +37,7 @@ struct NameSearch {
   ScanOptions options = {};
   Needs wanted = needs::sight;
   std::size_t count = std::numeric_limits<std::size_t>::max();  // It looks at one page of the store, or this many keys.
+  bool keeps_names = true;
 };
 
 // Returns false if the page has left the database, a limit is exceeded, or a name is in doubt.
@@ -50,6 +52,8 @@ bool take_names(Call& call, const KeyListing& listing, const NameSearch& search,
     if (match == Match::no || missing_right(call.script->api_key.get(), search.wanted, name)) continue;
     listed.is_in_doubt = match == Match::unknown;
     if (listed.is_in_doubt) return false;
+    ++listed.count;
+    if (!search.keeps_names) continue;
     listed.bytes += name.size() + 3 * sizeof(name);  // The vector doubles as it grows.
     if (!call.meter.hold(CostMeter::Memory::members, listed.bytes)) return false;
     listed.names.push_back(std::move(name));
@@ -170,7 +174,7 @@ void scan_in_transaction(Call& call) {
 }
 
 void dbsize_in_transaction(Call& call) {
-  if (may_list(call)) call.reply.integer(list_names(call, {call.database}).names.size());
+  if (may_list(call)) call.reply.integer(list_names(call, {.database = call.database, .keeps_names = false}).count);
 }
 
 void randomkey_in_transaction(Call& call) {

@@ -7,9 +7,9 @@
 #include <memory>
 #include <random>
 #include <utility>
+#include <vector>
 
 #include "algorithms/pattern.h"
-#include "core/byte_codec.h"
 #include "core/limits.h"
 #include "io/log.h"
 #include "resp/commands/call.h"
@@ -29,27 +29,27 @@
 namespace armazem::resp {
 namespace {
 
-constexpr std::size_t bulk_frame_bytes = 8;
-
 // A long walk goes on only while the client waits for it.
 bool is_abandoned(Session& session, MonotonicTime begun) {
   return MonotonicClock::now() - begun >= session.services.transactor.store_timeout() && !session.outlet->stays_open();
 }
 
+// The gate takes the memory of an answer as allocated when it is granted. So the names are gathered as the answer itself.
 struct Walked {
-  std::string names;  // Each has its length before it.
+  std::string elements;
   std::size_t count = 0;
   bool is_complete = false;
   std::string position;  // SCAN goes on after it.
 
-  // Claims the memory for these names and their answer.
-  [[nodiscard]] bool fits(Session& session) const {
-    return session.shares.hold_answer(2 * names.size() + count * bulk_frame_bytes);
+  void keep_names(const std::vector<KeyPages::Found>& page) {
+    Reply gathered(elements, Dialect::resp2);  // Both dialects have the same form for a name.
+    for (const KeyPages::Found& one : page) gathered.bulk(one.name);
   }
-  void answer(Reply& reply) const {
+  // A buffer exists twice while it grows.
+  [[nodiscard]] bool fits(Session& session) const { return session.shares.hold_answer(2 * elements.size()); }
+  void answer(Reply& reply) {
     reply.array(count);
-    ByteReader rest(names);
-    for (std::size_t i = 0; i < count; ++i) reply.bulk(rest.text(names.size()));
+    reply.adopt(std::move(elements));
   }
 };
 
@@ -99,7 +99,7 @@ Task<Result<Walked>> scan_pages(Session& session, KeyPages& pages, const ScanOpt
     const auto found =
         co_await pages.next(options.pattern, std::max(count, limits::scan_entries_max) - pages.looked_at());
     if (!found) co_return fail(found.error());
-    for (const KeyPages::Found& one : *found) put_text(walked.names, one.name);
+    walked.keep_names(*found);
     walked.count += found->size();
     goes_on = !pages.ended() && pages.looked_at() < count && walked.fits(session) && !is_abandoned(session, begun);
   }
@@ -120,7 +120,7 @@ Task<void> scan(Session& session, Arguments arguments, Reply& reply) {
   // Programs may read only the first page, so large values do not end it.
   if (*given == 0) page.read_bytes_max = std::numeric_limits<std::size_t>::max();
   KeyPages pages(session, std::move(page));
-  const Result<Walked> found = co_await scan_pages(session, pages, *options);
+  Result<Walked> found = co_await scan_pages(session, pages, *options);
   if (!found) co_return reply.error(walk_error(found.error()));
   const std::uint64_t cursor = found->is_complete ? 0 : cursor_at(found->position);
   Result<void> kept;
@@ -153,7 +153,7 @@ Task<Result<Walked>> walk_once(Session& session, Walk walk, StoreMoment* moment)
     if (!found) co_return fail(found.error());
     if (walk.keeps_names) {
       if (!walked.fits(session)) co_return walked;
-      for (const KeyPages::Found& one : *found) put_text(walked.names, one.name);
+      walked.keep_names(*found);
     }
     walked.count += found->size();
   }
@@ -179,7 +179,7 @@ Task<void> keys(Session& session, Arguments arguments, Reply& reply) {
   if (!is_usable_pattern(arguments[1], reply)) co_return;
   if (!session.identity.may_somewhere(Right::read, "keys")) co_return reply.error(no_permission_for_key);
   const Walk walk{.pattern = arguments[1], .keeps_names = true};
-  const Result<Walked> walked = co_await walk_keys(session, walk);
+  Result<Walked> walked = co_await walk_keys(session, walk);
   if (!walked) co_return reply.error(walk_error(walked.error()));
   if (!walked->is_complete) {
     co_return reply.error(note_refusal("ERR too many keys for KEYS within --memory-budget; use SCAN"));

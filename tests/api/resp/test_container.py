@@ -406,3 +406,17 @@ def test_a_listing_of_keys_ends_before_the_memory_does(connect_redis: Connect) -
             redis("EVAL", "return redis.call('SCAN', 0, 'COUNT', 1e7)", 0),
         ):
             assert cursor != b"0" and names
+        assert redis.pipeline([("MULTI",), ("DBSIZE",), ("EXEC",)])[-1] == [200_000]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("clients", [2, 12])
+def test_so_do_those_of_several_clients(connect_redis: Connect, clients: int) -> None:
+    with contained_server(128) as server, ThreadPoolExecutor(clients) as pool:
+        links = [connect_redis(server) for _ in range(clients)]
+        for first in range(0, 100_000, 500):
+            pairs = (word for key in range(first, first + 500) for word in (f"{key:0700d}", 1))
+            assert links[0]("MSET", *pairs) == "OK"
+        for _ in range(3):
+            for cursor, names in pool.map(lambda redis: redis("SCAN", 0, "COUNT", 10**6), links):
+                assert cursor != b"0" and names == [b"%0700d" % key for key in range(len(names))]
