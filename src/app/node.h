@@ -12,7 +12,7 @@ namespace armazem {
 // `force` after SIGHUP: that reloads certificate and API keys if they have changed, or always with `force`.
 using WaitForEnd = std::function<void(const std::function<void(bool force)>& look_after)>;
 
-// Both open the tiers, listen, wait and close everything. They fail only if they cannot start.
+// Both open the tiers, listen, wait and close everything. They fail if they cannot start, or cannot save at the stop.
 [[nodiscard]] Result<void> serve(const Settings& settings, const WaitForEnd& wait_for_end);
 // Applies the writes in the queue and purges the store. Its port serves only health and metrics.
 [[nodiscard]] Result<void> work(const Settings& settings, const WaitForEnd& wait_for_end);

@@ -127,9 +127,13 @@ int run(Settings settings, Result<void> (*process)(const Settings&, const WaitFo
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);
   limit_connections(settings);
   warn_about_settings(settings);
-  const WaitForEnd wait = [&](const auto& look_after) { wait_for_end(signals, settings, look_after); };
+  bool has_started = false;
+  const WaitForEnd wait = [&](const auto& look_after) {
+    has_started = true;
+    wait_for_end(signals, settings, look_after);
+  };
   if (const Result<void> done = process(settings, wait); !done) {
-    log::error("cannot start", {{"reason", done.error().message}});
+    log::error(has_started ? "stopped with an error" : "cannot start", {{"reason", done.error().message}});
     return exit_failure;
   }
   log::info("stopped");

@@ -31,12 +31,13 @@ fs::path unfinished_path(const FileOptions& options, const fs::path& name) {
   return options.folder / name.parent_path() / ("temp-armazem-" + name.filename().string());
 }
 
-// Linux grants a write lease only to the sole user of a file. Without the right to ask, the answer is no.
-bool is_open_elsewhere(const fs::path& path) {
+// Linux grants a read lease only while nobody has the file open for writing. It tells only the file's owner, so the file of
+// another user counts as open. A file system without leases cannot tell at all.
+bool may_have_writer(const fs::path& path) {
   const Result<io::File> file = io::File::open(path, O_RDONLY);
-  if (!file) return false;
+  if (!file) return true;
   ::fcntl(file->descriptor(), F_SETSIG, SIGURG);  // The usual signal for a broken lease would end the process.
-  return ::fcntl(file->descriptor(), F_SETLEASE, F_WRLCK) != 0 && errno == EAGAIN;
+  return ::fcntl(file->descriptor(), F_SETLEASE, F_RDLCK) != 0 && errno != EINVAL;
 }
 
 // The files of one SAVE. The log is a copy and no link, because Redis appends to it.
@@ -292,10 +293,10 @@ Result<void> DumpSaver::check_files_are_ours() const {
   Result<DataFiles> files = find_data_files(options_.files);
   if (!files) return fail(files.error());
   const auto is_in_use = [this](const DataFile& file) {
-    return file.kind != FileKind::dump && is_open_elsewhere(options_.files.folder / file.name);
+    return file.kind != FileKind::dump && may_have_writer(options_.files.folder / file.name);
   };
   if (const auto used = std::ranges::find_if(*files, is_in_use); used != files->end()) {
-    return fail(ErrorCode::precondition, "another program, such as a running Redis, has " + used->name + " open");
+    return fail(ErrorCode::precondition, "a running Redis may be writing " + used->name + "; if none is, send SAVE");
   }
   files = StoreNote::read(options_.store).find_changed(*files, options_.files, options_.store);
   if (!files) return fail(files.error());

@@ -1,5 +1,6 @@
 """The dump is written as Redis writes it: at the save points, and at a normal stop."""
 
+import contextlib
 import shutil
 
 import pytest
@@ -90,6 +91,13 @@ def test_a_trial_leaves_the_log_of_a_running_redis_alone(volume, tmp_path_factor
     assert keys_in_redis(volume, "--appendonly", "yes") == 2
 
 
+def test_a_reader_of_the_log_does_not_hold_up_the_save(volume):
+    with contextlib.ExitStack() as backup, volume.ours("--appendonly", "yes") as ours:
+        send(ours, "SET a 1; SAVE; SET b 1")
+        backup.enter_context((volume.path / "appendonly.aof").open("rb"))
+    assert keys_in_redis(volume, "--appendonly", "yes") == 2
+
+
 def test_a_stop_that_cannot_save_fails(volume):
     with volume.starting():
         volume.wait_until_ready()
@@ -98,6 +106,7 @@ def test_a_stop_that_cannot_save_fails(volume):
         (volume.path / "temp-armazem-dump.rdb").mkdir()
         volume.process.terminate()
         assert volume.process.wait(STOP_SECONDS) == 1 and "the store has all writes" in volume.log()
+        assert "cannot start" not in volume.log()
 
 
 def test_points_come_in_pairs(volume):
