@@ -54,7 +54,7 @@ bool take_names(Call& call, const KeyListing& listing, const NameSearch& search,
     if (listed.is_in_doubt) return false;
     ++listed.count;
     if (!search.keeps_names) continue;
-    listed.bytes += name.size() + 3 * sizeof(name);  // The vector doubles as it grows.
+    listed.bytes += name.size() + 3 * sizeof(std::string);  // The vector doubles as it grows.
     if (!call.meter.hold(CostMeter::Memory::members, listed.bytes)) return false;
     listed.names.push_back(std::move(name));
   }

@@ -28,6 +28,7 @@ NOT_RUN = {
     "apt ": PACKAGE,
     "systemctl ": PACKAGE,
     "journalctl ": PACKAGE,
+    "sudo cat /var/lib/armazem/api-key": PACKAGE,
     "git pull": "would change the checkout",
     "gdb ": OF_THE_MACHINE,
     "dmesg": OF_THE_MACHINE,
