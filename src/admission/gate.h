@@ -2,7 +2,7 @@
 // writes after a close.
 //
 // A connection asks through its `Requester`, and holds memory through a `Permit`. memory_pool.h and closed_clients.h have the
-// rules. The gate adds the lock and the wake-ups: whoever frees memory hands it to the first waiters, and wakes them.
+// rules. The gate adds the lock and the wake-ups. It gives released memory to the first waiters, and wakes them.
 //
 // Thread rule: any thread.
 #pragma once

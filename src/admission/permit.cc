@@ -24,7 +24,7 @@ void Permit::belong_to(std::shared_ptr<Client> client) noexcept {
   charge_.client = std::bit_cast<std::uintptr_t>(client_.get());
 }
 
-// A request is copied once it is complete, and so is what a command gathers step by step. So the whole demand must be free,
+// A request is copied once it is complete, and an answer whenever its buffer grows. So the whole demand must be free,
 // not only its last step. A connection that asks for the overdraft may still have to receive much.
 Demand Permit::completed(Demand demand) const noexcept {
   demand.commit_bytes = commit_bytes_;

@@ -1,8 +1,8 @@
 // The answers of one connection, in the order of its commands. Only this class waits for the syncs of runs that the store has
 // decided ahead of them.
 //
-// At the front is the output, whose answers may be sent. Behind it are the *held* runs. Each one's answers move to the output
-// when its sync has ended. The connection goes on with its next writes meanwhile. Everything else must first `settle` the queue:
+// The output has the answers that may be sent. A run that waits for its sync is *held*, and its answers move to the output
+// when the sync has ended. The connection goes on with its next writes meanwhile. Everything else must first `settle` the queue:
 // a read would not see the held writes, and an answer would pass theirs.
 //
 // Thread rule: the connection's loop.
