@@ -27,7 +27,7 @@ def test_a_flushall_is_undone(volume: Volume, tmp_path: Path, appendonly: str) -
         until(lambda: run_to_exit(*first_copy)[0] == 0, 120, "the first copy", 0.1)
         send(redis, "SET a kept; FLUSHALL; SAVE")
     [point] = re.findall(r'"restore_at":"(.*?)"', volume.log())
-    lines = re.findall(r"docker compose run --rm redis (.*) &&", block_of("use/replace-redis.md", "compose stop"))
+    lines = re.findall(r"docker compose run --rm redis (.*) &&", block_of("operate/undo.md", "redis armazem restore"))
     variables = {
         "AT": point,
         "URL": str(old),

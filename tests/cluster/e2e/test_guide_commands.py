@@ -43,7 +43,7 @@ NOT_RUN = {
     "RESTORE DATABASE": COCKROACH,
 }
 # The text names these without their arguments.
-ONLY_NAMED = {"armazem backup", "armazem doctor", "armazem doctor --redundancy"}
+ONLY_NAMED = {"armazem doctor", "armazem doctor --redundancy"}
 
 
 def test_no_command_is_left_out():

@@ -227,7 +227,7 @@ def test_a_flushall_is_undone(image: str, images: dict[str, str], tmp_path: Path
         until(lambda: "restored" in project.type(drill), 120, "the first copy", 0.2)
         project.type(f"{client} set a kept; {client} save; {client} flushall")
         [point] = re.findall(r'"restore_at":"(.*?)"', project.type("docker compose logs redis"))
-        project.type(f"AT={point} URL=/old NEW_URL=/new\n" + block_of(PAGE, "compose stop"))
+        project.type(f"AT={point} URL=/old NEW_URL=/new\n" + block_of("operate/undo.md", "redis armazem restore"))
         project.start_real_redis("redis")
         assert project.type(f"{client} get a") == "kept\n"
     finally:

@@ -139,10 +139,10 @@ def test_a_flushall_is_undone(project: Project, image: str) -> None:
     start_with_archive(project, image)
     with RespConnection(("127.0.0.1", project.ports["redis"])) as redis:
         assert redis.pipeline([["AUTH", PASSWORD], ["SET", "a", "kept"], ["FLUSHALL"]]) == ["OK"] * 3
-    [point] = re.findall(r'"restore_at":"(.*?)"', project.type(block_of("operate/archive.md", "compose logs")))
+    [point] = re.findall(r'"restore_at":"(.*?)"', project.type(block_of("operate/undo.md", "compose logs")))
     new_url = "s3://bucket/shop-2?endpoint=http://storage:9000"
     variables = f"AT={point} URL=$(docker compose exec redis printenv ARMAZEM_ARCHIVE) NEW_URL='{new_url}'\n"
-    project.until_healthy(variables + block_of("operate/archive.md", "compose stop"))
+    project.until_healthy(variables + block_of("operate/undo.md", "redis restore"))
     assert project.type("docker compose exec redis armazem get a") == "kept"
     assert new_url in project.type("docker compose logs redis")
 
