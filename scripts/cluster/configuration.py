@@ -1,4 +1,4 @@
-"""Compares the configuration that servers run with the one that this release would give them (docs/adr/0044)."""
+"""Compares the servers' configuration with the one that this release would write (docs/design/running-a-cluster.md)."""
 
 from __future__ import annotations
 

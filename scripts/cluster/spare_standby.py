@@ -1,4 +1,4 @@
-"""Reserves the spare standby for a dump, which then needs no snapshot on the primary (docs/adr/0042).
+"""Reserves the spare standby for a dump, which then needs no snapshot on the primary (docs/design/backups.md).
 
 The standby's replay waits for the dump. guard/held_replay.py allows that while the backup's idle session exists. That
 session ends with this process, because its input is a pipe from here.

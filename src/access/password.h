@@ -1,4 +1,4 @@
-// The password that an operator has chosen. It stands for an API key with all permissions (docs/adr/0040).
+// The password that an operator has chosen. It stands for an API key with all permissions (docs/design/access.md).
 //
 // Unlike an API key, it can be guessed. So an address that has used up its guesses gets no verdict, not even for the
 // right password. A repeated wrong password is no new guess, so an outdated client does not lock out its neighbours.

@@ -1,4 +1,4 @@
-// What a closed connection has delivered runs before any write that arrives after its close, or never (docs/adr/0041).
+// What a closed connection has delivered runs before any later write, or never (docs/design/workers.md).
 //
 // A client that times out closes its connection, and writes again on another one. So closes are numbered, and each write
 // notes how many there have been. It then waits until those connections have left. A closed connection waits only for

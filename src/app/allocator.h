@@ -1,4 +1,4 @@
-// The program's allocator is jemalloc, except under a sanitizer (docs/adr/0043).
+// The program's allocator is jemalloc, except under a sanitizer (docs/design/program.md).
 #pragma once
 
 #include <cstddef>

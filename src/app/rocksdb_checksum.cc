@@ -1,4 +1,4 @@
-// Lets RocksDB use the processor's instruction for the checksums of its log (docs/adr/0043).
+// Lets RocksDB use the processor's instruction for the checksums of its log (docs/design/program.md).
 //
 // Debian builds RocksDB for every x86-64 processor, so it computes CRC-32C from tables. The dynamic linker prefers a
 // function of the program to that of a library. A RocksDB that does not call this one keeps its own, with the same results.

@@ -1,4 +1,4 @@
-// One object of an archive's chain: a head, and compressed entries (docs/internals/formats.md, docs/adr/0045).
+// One object of an archive's chain: a head, and compressed entries (docs/internals/formats.md, docs/design/backups.md).
 //
 // The entries are the changes since the previous object, and perhaps a slice of the whole store. The slices from the
 // first key to the last make a pass. Applying all objects from the beginning of a complete pass gives one past state.

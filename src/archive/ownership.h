@@ -1,4 +1,4 @@
-// Decides who may write an archive (docs/adr/0052). It does no I/O and reads no clock; claim.h does both.
+// Decides who may write an archive (docs/design/backups.md). It does no I/O and reads no clock; claim.h does both.
 //
 // A running owner always wins. A server that cannot prove that the last owner has ended makes a claim, and listens:
 //

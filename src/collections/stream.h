@@ -1,5 +1,5 @@
-// A stream with its consumer groups (docs/adr/0034). See collections/container.h. Unlike the other collections, it stays
-// when it has no entries. It copies the texts that it is given.
+// A stream with its consumer groups (docs/design/collections.md). See collections/container.h. Unlike the other
+// collections, it stays when it has no entries. It copies the texts that it is given.
 //
 // It keeps three sections, each ordered by name and counted: the entries; the groups with their consumers and pending
 // entries; and an index of the pending entries by consumer. A paged stream has a tree for each, and its state in its head.

@@ -1,4 +1,4 @@
-// A B+tree in the pages of one collection (docs/adr/0029). It is a view: its state is in the head and in the workspace.
+// A B+tree in a collection's pages (docs/design/collections.md). It is a view of the head and the workspace.
 //
 // A page is split when it outgrows its size. Empty pages are removed, and pages are never merged. At either end of the
 // tree a new page takes only the new entry, so a queue leaves full pages behind.

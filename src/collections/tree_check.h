@@ -1,4 +1,4 @@
-// Checks the trees of all paged collections of a store, and finds pages without an owner (docs/adr/0029).
+// Checks the trees of all paged collections of a store, and finds pages without an owner (docs/design/collections.md).
 //
 // A page has an owner if a head leads to it, even an expired one. It also has one if it, or a page above it, has a place
 // in the sweep's index: then it is being cleaned up. All records must come from one moment of the store.

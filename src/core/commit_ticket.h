@@ -1,5 +1,5 @@
-// Stands for one synced write that may not have ended yet (docs/adr/0059). Nobody outside the process may learn anything
-// of a decision before its ticket has ended well. Tickets end in the order of their decisions.
+// Stands for one synced write that may not have ended yet (docs/design/writes.md). Nobody outside the process may learn
+// anything of a decision before its ticket has ended well. Tickets end in the order of their decisions.
 //
 // Thread rule: any thread.
 #pragma once

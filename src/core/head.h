@@ -1,4 +1,4 @@
-// The record of a paged collection, and the names of its pages (docs/adr/0029).
+// The record of a paged collection, and the names of its pages (docs/design/collections.md).
 //
 // A head has ValueForm::paged and the content type of its shape. Its bytes:
 //

@@ -17,7 +17,7 @@ struct KeyRange {
   friend bool operator==(const KeyRange&, const KeyRange&) = default;
 };
 
-// A range whose keys a transaction has deleted in one step (docs/adr/0049).
+// A range whose keys a transaction has deleted in one step (docs/design/collections.md).
 struct RemovedRange {
   KeyRange keys;
   Tick tick;  // No tombstone of these keys gets a lower version.

@@ -1,4 +1,4 @@
-// One page of a collection's tree (docs/adr/0029). Pages are searched and edited in their stored form:
+// One page of a collection's tree (docs/design/collections.md). Pages are searched and edited in their stored form:
 //
 //   byte   what
 //   0      the level; a leaf has 0

@@ -1,4 +1,4 @@
-// The flushes that are deleting their keys page by page (docs/adr/0051). This is the value of one internal record.
+// The flushes that are deleting their keys page by page (docs/design/collections.md). One internal record holds them.
 //
 // The rule: a flush dooms each value of its ranges that is not newer than the flush. The store deletes such a value before any
 // write sees it. An edit that does not know of the flush must not be newer. So the flush first holds all edits of its ranges,

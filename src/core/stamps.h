@@ -1,6 +1,6 @@
 // The op ids of versions that a store gives inside its write step: to what a transaction writes, and to a queued write
 // that arrives after an edit. They come from a reserved range, so a version says by itself how it was made, and no
-// stored format needs a field for it (docs/adr/0017).
+// stored format needs a field for it (docs/design/writes.md).
 //
 //   bits 61..38  the range
 //   bit  37      the whole value was replaced; otherwise this is an edit, which no queued write has to yield to

@@ -1,5 +1,5 @@
-// A stream is an ordered map of members (docs/adr/0034). The first byte of a name gives the member's kind, so a member
-// follows all that it depends on.
+// A stream is an ordered map of members (docs/design/collections.md). The first byte of a name gives the member's kind,
+// so a member follows all that it depends on.
 //
 //   kind         the rest of the name           the value
 //   1 state      nothing                        last id, highest deleted id, entries added

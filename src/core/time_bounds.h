@@ -1,4 +1,4 @@
-// The earliest and the latest time that the clock of a shared store can show now (docs/adr/0023).
+// The earliest and the latest time that the clock of a shared store can show now (docs/design/versions.md).
 //
 // The store reads its clock between a question and its answer, so each reading is an interval. Between readings, the
 // interval moves with the monotonic clock, and widens by the drift that two clocks can have.

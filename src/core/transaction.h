@@ -1,8 +1,8 @@
 // Transactions: declared keys, and a function that the store runs on their records inside its write step. The function
-// can open further keys, and the pages of collections (docs/adr/0029).
+// can open further keys, and the pages of collections (docs/design/collections.md).
 //
 // So a transaction needs no retry loop, and shares the sync of its batch. Transactions are strictly serializable among
-// themselves and with every applied write (docs/adr/0017).
+// themselves and with every applied write (docs/design/writes.md).
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// Decides at each start whether the store or the files of Redis have the data (docs/adr/0057).
+// Decides at each start whether the store or the files of Redis have the data (docs/design/replacing-redis.md).
 //
 // Only the files that Redis would write with these settings count. If none is new to the store, the store is served. They
 // are loaded without a question only if every Redis would load them, the store has no write that they lack, and no archive

@@ -6,7 +6,7 @@
 //
 // A run can be long without warning, as when the disk stalls. The strand's own thread has nothing to do while a loop
 // works for it, so it watches the clock. When the run takes too long, it serves the loop's connections until the loop's
-// thread is back (docs/adr/0028). Further runs then stay on the strand's thread until they are short again.
+// thread is back (docs/design/writes.md). Further runs then stay on the strand's thread until they are short again.
 //
 // Thread rule: any thread. `post_at` is not offered. Loops that post must outlive the strand.
 #pragma once

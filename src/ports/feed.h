@@ -1,5 +1,5 @@
 // Feed: tells this process what all processes commit: the keys that change, and the messages that transactions publish.
-// Waiting clients and subscribers depend on it (docs/adr/0031). Each of our stores has one.
+// Waiting clients and subscribers depend on it (docs/design/changes.md). Each of our stores has one.
 //
 // Delivery: an event comes after its commit, so a read that begins then sees the commit. Messages, expiries and HTTP
 // writes come at most once, and in one order for all processes, which respects the order of commits. Other changes are

@@ -1,4 +1,4 @@
-// Reads a dump of Redis 5 to 8 or Valkey 7 to 9, and holds one part of one key at a time (docs/adr/0056).
+// Reads a dump of Redis 5 to 8 or Valkey 7 to 9, one part of one key at a time (docs/design/replacing-redis.md).
 //
 // It judges the records and not the version, so it reads a newer file that has nothing new. Only the end of the file
 // proves, by its checksum, that the parts were right.

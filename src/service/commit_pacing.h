@@ -1,5 +1,5 @@
-// The rules for a store that syncs its own disk (docs/adr/0059): when the next batch is decided during the sync, and when
-// it waits for more writes.
+// The rules for a store that syncs its own disk (docs/design/writes.md): when the next batch is decided during the
+// sync, and when it waits for more writes.
 //
 // Thread rule: the executor of the group commit.
 #pragma once

@@ -1,4 +1,4 @@
-// When a writer with a shared time answers (docs/adr/0023).
+// When a writer with a shared time answers (docs/design/versions.md).
 #include "core/time_bounds.h"
 #include "service/cluster_fixture.h"
 

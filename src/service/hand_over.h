@@ -1,4 +1,4 @@
-// Keeps what a blocking pop takes in the store until its client has it (docs/adr/0032).
+// Keeps what a blocking pop takes in the store until its client has it (docs/design/workers.md).
 //
 // Order of effects: the pop and an entry with its elements are one transaction. Then the answer is sent. Then the entry
 // is either confirmed, which erases it, or given back, which returns the elements to their key. The entries of a process

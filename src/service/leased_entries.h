@@ -1,5 +1,5 @@
 // Named entries that a process keeps in the store under a lease. When the process ends or stops renewing the lease,
-// another one takes the entries over and removes them (docs/adr/0031).
+// another one takes the entries over and removes them (docs/design/changes.md).
 //
 // Each process has one internal hash for each purpose, which also holds the end of its lease. A register lists these
 // hashes. The first `put` creates the hash and registers it in the same transaction, so there is nothing to acquire, and

@@ -1,4 +1,4 @@
-// The clients of this process that wait for a key to change (docs/adr/0032).
+// The clients of this process that wait for a key to change (docs/design/workers.md).
 //
 // Each key has a line. A wake-up is only a hint to try again: the store decides who gets an element. A change wakes the
 // first in line, who keeps its place if it finds nothing. A waiter that leaves wakes the next ones, unless its last try

@@ -1,4 +1,4 @@
-"""Starts a failover if the primary's disk hangs, and that of the synchronous standby is sound (docs/adr/0053).
+"""Starts a failover if the primary's disk hangs while its standby's is sound (docs/design/running-a-cluster.md).
 
 Patroni does not test the disk, and would renew its lease for ever. Each guard syncs a small file every second. A guard
 whose syncs are fast says so in the name of its session, because that needs no disk.

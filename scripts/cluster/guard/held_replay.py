@@ -1,4 +1,4 @@
-"""Ends the transactions for which a standby's replay waits, unless a backup may go on (docs/adr/0042).
+"""Ends the transactions for which a standby's replay waits, unless a backup may go on (docs/design/backups.md).
 
 With max_standby_streaming_delay = -1, PostgreSQL would wait for them without a limit. Meanwhile, the standby can
 neither follow a new primary nor become one.

@@ -1,4 +1,4 @@
-"""Tells the APIs until when this node is certain to be the primary, so that they may read from it (docs/adr/0024).
+"""Tells the APIs until when this node is certainly the primary, so that they may read from it (docs/design/tiers.md).
 
 The statement is the name of the guard's session, which every user of the database can see. So it needs no commit,
 which would wait for a standby. src/adapters/postgres/primary_check.cc reads it. Without a statement, an API asks a

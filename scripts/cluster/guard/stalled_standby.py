@@ -1,5 +1,5 @@
 """Disconnects a synchronous standby that confirms nothing while the other one has all of the log. Patroni then chooses
-the other one (docs/adr/0053)."""
+the other one (docs/design/running-a-cluster.md)."""
 
 from __future__ import annotations
 

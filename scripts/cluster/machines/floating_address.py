@@ -1,4 +1,4 @@
-"""The component `address`: one address for the three machines (docs/adr/0054). address_keeper.py is its process."""
+"""One address for the three machines (docs/design/running-a-cluster.md). address_keeper.py is its process."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-// The feed of the SQL store (ports/feed.h, docs/adr/0031).
+// The feed of the SQL store (ports/feed.h, docs/design/changes.md).
 //
 // While there is demand, one connection of its own reads the change log. The log alone is reliable: NOTIFY has no
 // payload and only says "read now", and a poll covers what is not notified. CockroachDB and poolers have no LISTEN, so

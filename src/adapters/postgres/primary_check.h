@@ -1,4 +1,4 @@
-// Whether the server of a connection is still the primary (docs/adr/0024).
+// Whether the server of a connection is still the primary (docs/design/tiers.md).
 //
 // The synchronous standby fences commits: a primary that was replaced gets none confirmed. Reads need their own proof,
 // which then holds for a short lease. It is one of these:

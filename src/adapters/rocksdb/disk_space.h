@@ -1,4 +1,4 @@
-// The free space of the data disk, and how much of it RocksDB needs for its own work (docs/adr/0038).
+// The free space of the data disk, and how much of it RocksDB needs for its own work (docs/design/full-disk.md).
 //
 // Thread rule: `measure` on the writer's strand, the rest on any thread.
 #pragma once

@@ -1,4 +1,4 @@
-// A write buffer for RocksDB that finds keys by a hash, and sorts them only for a scan or a flush (docs/adr/0027).
+// A write buffer for RocksDB that finds keys by a hash, and sorts only for a scan or a flush (docs/design/writes.md).
 //
 // It changes nothing that is stored: the log, the tables, recovery and snapshots are RocksDB's own. It uses only
 // RocksDB's public headers. The database must have `allow_concurrent_memtable_write` off. Its order is bytewise, so it

@@ -1,5 +1,5 @@
 // The files of a data directory at one moment, held open so that a server can no longer take them away
-// (docs/adr/0022-backup-of-held-files.md).
+// (docs/design/backups.md).
 //
 // RocksDB deletes a table or a log only after it has written to the manifest that the file is no longer needed. So if
 // the manifest stays the same while the files are opened, they are all that a start would find after a crash.

@@ -1,4 +1,4 @@
-// RocksDB's logs, written over zeros that are already on the disk (docs/adr/0020-log-over-zeros.md).
+// RocksDB's logs, written over zeros that are already on the disk (docs/design/writes.md).
 //
 // A sync that makes a file longer must also write the file's metadata, and takes nearly twice as long as one that does
 // not. So a log is kept longer than its content. In return, the file's size no longer says where the content ends, and a

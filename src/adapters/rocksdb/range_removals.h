@@ -1,4 +1,4 @@
-// The ranges that were removed in one step, but whose records are still stored (docs/adr/0049).
+// The ranges that were removed in one step, but whose records are still stored (docs/design/collections.md).
 //
 // Each removal has the next number. A record that is written into such a range notes the newest number. So the rule is:
 // a range hides a value whose number is lower than its own. Everybody sees a tombstone in its place, and the writer

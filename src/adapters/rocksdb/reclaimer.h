@@ -1,4 +1,4 @@
-// Gives the space of deleted data back. RocksDB alone does that only while writes keep coming (docs/adr/0038).
+// Frees the space of deleted data. RocksDB alone does that only while writes keep coming (docs/design/full-disk.md).
 //
 // It compacts when enough was deleted, which also removes the markers of deleted keys that lists would step over. When
 // the disk is nearly full, it keeps the write-ahead log and the change log short, and compactions small. It then also

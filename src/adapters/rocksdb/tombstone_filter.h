@@ -1,4 +1,4 @@
-// Removes old tombstones while RocksDB compacts their family, so they need no entry in an index (docs/adr/0037).
+// Removes old tombstones while RocksDB compacts their family, so they need no index entry (docs/design/versions.md).
 //
 // The hot records may keep a tombstone that was removed here. That is harmless, because the retention is only a minimum.
 //

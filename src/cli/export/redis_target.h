@@ -1,4 +1,4 @@
-// Writes keys into a Redis, so that each appears whole or not at all (docs/adr/0039).
+// Writes keys into a Redis, so that each appears whole or not at all (docs/design/replacing-redis.md).
 //
 // A key is built as a draft under a temporary name. It is renamed only when Redis has accepted all its commands. Many
 // keys share each round trip.

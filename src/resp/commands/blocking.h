@@ -1,4 +1,4 @@
-// What a command needs to wait for its keys (docs/adr/0032).
+// What a command needs to wait for its keys (docs/design/workers.md).
 //
 // A command with flags::blocks is written once, as its try. If it finds nothing, it answers as after a timeout and calls
 // `wait_for_keys`. The connection then keeps that answer back, and tries again when one of the keys changes. Inside MULTI

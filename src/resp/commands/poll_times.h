@@ -1,4 +1,4 @@
-// The time at which a consumer of a stream has last polled in vain (docs/adr/0050).
+// The time at which a consumer of a stream has last polled in vain (docs/design/replacing-redis.md).
 //
 // It is under an internal key. In the stream, each renewal would be a change of the client's key, and so fail a WATCH or
 // an If-Match. A group's consumers share a fixed number of such keys, so that listing them all opens few.

@@ -1,5 +1,5 @@
 // Applications swallow errors. So a command that is unknown or refused is counted, and the log has each kind once, with
-// its remedy (docs/adr/0050). Limits have their own report in server/limit_refusals.h.
+// its remedy (docs/design/replacing-redis.md). Limits have their own report in server/limit_refusals.h.
 //
 // Thread rule: any thread.
 #pragma once

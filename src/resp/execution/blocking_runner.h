@@ -1,4 +1,4 @@
-// Runs the commands of one connection that may wait for their keys (docs/adr/0032).
+// Runs the commands of one connection that may wait for their keys (docs/design/workers.md).
 //
 // A command tries, joins the lines of its keys, and tries again after each wake-up. In between it holds no lock, thread
 // or connection to the store. A try that would write looks at a snapshot first, so an empty poll writes nothing. The

@@ -1,4 +1,4 @@
-// Counts the time and the memory of one attempt at a run, and decides when a command must stop (docs/adr/0036).
+// Counts the time and the memory of one attempt at a run, and decides when a command must stop (docs/design/memory.md).
 //
 // An ordinary attempt may be on an I/O loop, so its limits are small. A command that exceeds them runs again as a large
 // transaction, which has the memory budget and --script-time. A command that is stopped may end anywhere, because its

@@ -1,5 +1,5 @@
-// Empties ranges of a SQL store in many transactions (docs/adr/0051). It only announces the flush and walks over its keys.
-// The store decides which values are doomed (core/running_flushes.h), so any process can repeat any part of the walk.
+// Empties ranges of a SQL store in many transactions (docs/design/collections.md). It only announces the flush and
+// walks over its keys. The store decides what to delete (core/running_flushes.h), so any process can repeat any part.
 //
 // A step that has failed may be repeated.
 //

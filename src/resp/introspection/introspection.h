@@ -1,4 +1,4 @@
-// What one process knows about its Redis port, for INFO, CLIENT LIST, CLIENT KILL, SLOWLOG and MONITOR (docs/adr/0035).
+// What one process knows about its Redis port, for INFO, CLIENT, SLOWLOG and MONITOR (docs/design/replacing-redis.md).
 //
 // Thread rule: it is made and destroyed on a thread that is none of the loops. Each part has its own rule.
 #pragma once

@@ -1,5 +1,5 @@
-// Lets a command wait while the store fails for a reason that passes, such as a failover (docs/adr/0041). Libraries for
-// Redis expect a slow answer or a broken connection, and many end at an error.
+// Lets a command wait while the store fails for a reason that passes, such as a failover (docs/design/workers.md).
+// Libraries for Redis expect a slow answer or a broken connection, and many end at an error.
 //
 // Only calls that have certainly had no effect are repeated. The store itself settles an unknown outcome.
 //

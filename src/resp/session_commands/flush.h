@@ -1,4 +1,4 @@
-// FLUSHDB and FLUSHALL (docs/adr/0049). They delete only what the API key may delete.
+// FLUSHDB and FLUSHALL (docs/design/collections.md). They delete only what the API key may delete.
 //
 // The embedded store removes whole ranges in one atomic step. Any other store deletes key by key: within the transaction
 // of a MULTI or a script, and otherwise in many transactions, which go on without the client.

@@ -1,4 +1,4 @@
-// CLIENT TRACKING: tells clients when the values in their own caches have changed (docs/adr/0058).
+// CLIENT TRACKING: tells clients when the values in their own caches have changed (docs/design/changes.md).
 //
 // The hub copies the changed keys of the feed (ports/feed.h) once, and queues them for each loop that has a tracker. The
 // loop finds the trackers of each key. These put its name into an inbox, which sends it to the client.

@@ -7,7 +7,7 @@ import pytest
 
 from support.server import ROOT
 
-SOURCES = {path.stem: path for path in (ROOT / "docs").rglob("*.md") if path.parent.name not in ("adr", "design")}
+SOURCES = {path.stem: path for path in (ROOT / "docs").rglob("*.md") if path.parent.name != "design"}
 
 
 @pytest.fixture

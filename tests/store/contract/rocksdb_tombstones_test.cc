@@ -1,4 +1,4 @@
-// Tombstones have a family of their own, and compactions remove them (docs/adr/0037).
+// Tombstones have a family of their own, and compactions remove them (docs/design/versions.md).
 #include <memory>
 #include <string>
 

@@ -1,4 +1,4 @@
-// Batches that are decided while the disk holds the sync of an earlier one (docs/adr/0059).
+// Batches that are decided while the disk holds the sync of an earlier one (docs/design/writes.md).
 #include <future>
 #include <set>
 

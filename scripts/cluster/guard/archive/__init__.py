@@ -1,4 +1,4 @@
-"""The archive of a cluster: full copies and PostgreSQL's log, which pgBackRest stores (docs/adr/0055).
+"""The archive of a cluster: full copies and PostgreSQL's log, which pgBackRest stores (docs/design/backups.md).
 
 repository.py    the calls of pgBackRest
 records.py       what the archive says of each cluster that has written to it

@@ -1,4 +1,4 @@
-// The one owner of durability: it makes every write of a running store, one synced write at a time (docs/adr/0059).
+// The one owner of durability: it makes every write of the store, one synced write at a time (docs/design/writes.md).
 //
 // A batch is written at once, or it is *deferred*: the committer's thread writes it, and the strand decides the next ones
 // meanwhile. RocksDB shows a write only after its sync, so readers, backups and the archive never see a deferred batch.

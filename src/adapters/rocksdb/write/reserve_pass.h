@@ -1,4 +1,4 @@
-// Judges the items of one step on a full disk (docs/adr/0038).
+// Judges the items of one step on a full disk (docs/design/full-disk.md).
 //
 // What a transaction does is known only after it has run, and by then the next ones see it. So if one is turned away, the
 // whole pass is dropped, and the writer runs the others again. They still share one sync.

@@ -1,4 +1,4 @@
-// Decides which transactions may use the reserve of a full disk (docs/adr/0038 and 0047). It does no I/O and reads no clock.
+// Decides, without I/O or a clock, which transactions may use the reserve of a full disk (docs/design/full-disk.md).
 //
 // Shares. Workers must be able to drain a queue, and they write, too. So each kind of write may make the data grow by its
 // share of the reserve. Pushes have none.

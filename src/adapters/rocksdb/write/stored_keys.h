@@ -1,4 +1,4 @@
-// What the writer knows about all stored keys without reading them (docs/adr/0027). It saves two kinds of reads.
+// What the writer knows about all keys without reading them (docs/design/writes.md). It saves two kinds of reads.
 //
 // Absent keys: each job looks for several. One filter has every key with a record or a tombstone, except pages.
 //
