@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pytest
 
+from support.descriptors import descriptors
 from support.doctor import doctor
 from support.redis_volume import Volume
 from support.small_disk import small_disk
@@ -99,7 +100,7 @@ def test_doctor_reports_the_open_ports(volume: Volume, line: str, status: str, w
 
 def test_there_is_no_http_unless_its_port_is_given(volume: Volume) -> None:
     def listening_ports() -> int:
-        sockets = {link.readlink().name for link in Path(f"/proc/{volume.process.pid}/fd").iterdir()}
+        sockets = descriptors([volume.process.pid])
         rows = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines()[1:]]
         return len({row[1] for row in rows if row[3] == "0A" and f"socket:[{row[9]}]" in sockets})
 

@@ -10,6 +10,7 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path
 
 from cluster import Cluster
+from support.descriptors import descriptors
 
 MIB = 1 << 20
 # {kind: growth from the second third to the last that counts as noise}. Disk, log and memory are in MiB.
@@ -28,16 +29,6 @@ def disk_bytes(paths: Iterable[Path]) -> int:
 
 def files_below(folder: Path) -> list[Path]:
     return [Path(parent, name) for parent, _, names in os.walk(folder) for name in names]
-
-
-def descriptors(pids: Iterable[int]) -> list[str]:
-    found = []
-    for pid in pids:
-        with contextlib.suppress(OSError):  # The process has just ended.
-            for name in os.listdir(f"/proc/{pid}/fd"):
-                with contextlib.suppress(OSError):
-                    found.append(os.readlink(f"/proc/{pid}/fd/{name}"))
-    return found
 
 
 def heap_bytes(pids: Iterable[int]) -> int:
