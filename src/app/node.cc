@@ -469,13 +469,13 @@ Result<void> serve(const Settings& settings, const WaitForEnd& wait_for_end) {
   if (Result<void> listening = node.listen(); !listening) return listening;
   warn_about_open_data(settings);
   if (node.server) log_start(settings, node.server->listener().port());
-  wait_for_end([&](bool force) {
+  const int signal = wait_for_end([&](bool force) {
     reload(certificate->get(), "certificate and key", force);
     reload(keys->get(), "API keys", force);
   });
   node.stop();
   if (node.tiers.archiver) node.tiers.archiver->note_clean_stop();
-  return node.saver ? node.saver->save_at_stop() : Result<void>();
+  return node.saver ? node.saver->save_at_stop(signal) : Result<void>();
 }
 
 }  // namespace armazem

@@ -8,9 +8,9 @@
 
 namespace armazem {
 
-// Called when the process serves; returns when it must end. Until then it calls `look_after` about every second, with
+// Called when the process serves; returns the signal that ends it. Until then it calls `look_after` about every second, with
 // `force` after SIGHUP: that reloads certificate and API keys if they have changed, or always with `force`.
-using WaitForEnd = std::function<void(const std::function<void(bool force)>& look_after)>;
+using WaitForEnd = std::function<int(const std::function<void(bool force)>& look_after)>;
 
 // Both open the tiers, listen, wait and close everything. They fail if they cannot start, or cannot save at the stop.
 [[nodiscard]] Result<void> serve(const Settings& settings, const WaitForEnd& wait_for_end);

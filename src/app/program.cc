@@ -25,7 +25,9 @@
 #include "app/command_line.h"
 #include "app/doctor.h"
 #include "app/node.h"
+#include "app/process_files.h"
 #include "app/redis_server.h"
+#include "app/redis_server_settings.h"
 #include "app/restoring.h"
 #include "app/settings.h"
 #include "app/tiers.h"
@@ -86,9 +88,9 @@ void prepare(const Settings& settings) {
   io::raise_open_files_limit();
 }
 
-// Returns when a signal asks the process to stop. Until then this thread checks every second if files have changed.
+// Returns the signal that asks the process to stop. Until then this thread checks every second if files have changed.
 // SIGHUP reloads them at once.
-void wait_for_end(sigset_t signals, const Settings& settings, const std::function<void(bool force)>& look_after) {
+int wait_for_end(sigset_t signals, const Settings& settings, const std::function<void(bool force)>& look_after) {
   notify_service_manager("READY=1");
   constexpr timespec period{1, 0};
   const bool in_terminal = ::isatty(STDIN_FILENO) == 1;
@@ -107,7 +109,7 @@ void wait_for_end(sigset_t signals, const Settings& settings, const std::functio
     notify_service_manager("STOPPING=1");
     sigdelset(&signals, SIGHUP);
     pthread_sigmask(SIG_UNBLOCK, &signals, nullptr);  // a second signal ends the process at once
-    return;
+    return signal;
   }
 }
 
@@ -130,7 +132,7 @@ int run(Settings settings, Result<void> (*process)(const Settings&, const WaitFo
   bool has_started = false;
   const WaitForEnd wait = [&](const auto& look_after) {
     has_started = true;
-    wait_for_end(signals, settings, look_after);
+    return wait_for_end(signals, settings, look_after);
   };
   if (const Result<void> done = process(settings, wait); !done) {
     log::error(has_started ? "stopped with an error" : "cannot start", {{"reason", done.error().message}});
@@ -208,6 +210,9 @@ int run_command(int argc, char** argv) {
   if (invocation.command == Command::client) {
     std::signal(SIGPIPE, SIG_DFL);  // ends it at once, as it does any tool in a pipe
     return cli::run_client(invocation.client, SystemTime());
+  }
+  if (settings.as_redis) {
+    if (const Result<void> opened = log_to_file(settings.as_redis->log_file); !opened) return exit_code_of(opened);
   }
   prepare(settings);
   for (const std::string& text : invocation.warnings) log::warn("a variable is ignored", {{"reason", text}});

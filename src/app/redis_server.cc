@@ -5,11 +5,13 @@
 #include <filesystem>
 #include <fstream>
 #include <thread>
+#include <tuple>
 
 #include "adapters/rocksdb/examination.h"
 #include "app/archiving.h"
 #include "app/machine_sizes.h"
 #include "app/open_ports.h"
+#include "app/process_files.h"
 #include "app/redis_server_settings.h"
 #include "app/tiers.h"
 #include "core/metrics.h"
@@ -78,12 +80,14 @@ Result<void> serve_as_redis(const Settings& settings, const WaitForEnd& wait_for
   if (Result<void> free = may_restore ? Result<void>() : check_ports_are_free(settings); !free) return free;
   const Result<io::File> lock = prepare_redis_folder(settings);
   if (!lock) return fail(lock.error());
+  const PidFile pid_file(redis.pid_file);
   MonotonicTime next_warning;
   Settings fitted = settings;
   fit_reserve_to_volume(fitted);
   return serve(fitted, [&](const auto& look_after) {
     log::info("Ready to accept connections");  // Scripts and test libraries wait for these words.
-    wait_for_end([&](bool force) {
+    return wait_for_end([&](bool force) {
+      std::ignore = log_to_file(redis.log_file);  // If the new file cannot be opened yet, the old one gets the lines.
       look_after(force);
       warn_about_size(redis.memory_bytes_max, next_warning);
     });

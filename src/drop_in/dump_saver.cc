@@ -32,12 +32,14 @@ fs::path unfinished_path(const FileOptions& options, const fs::path& name) {
 }
 
 // Linux grants a read lease only while nobody has the file open for writing. It tells only the file's owner, so the file of
-// another user counts as open. A file system without leases cannot tell at all.
-bool may_have_writer(const fs::path& path) {
+// another user counts as open. A file system without leases cannot tell at all, so there every log counts as open
+// unless a SAVE has written it.
+bool may_have_writer(const fs::path& path, DataFile::Origin origin) {
   const Result<io::File> file = io::File::open(path, O_RDONLY);
   if (!file) return true;
   ::fcntl(file->descriptor(), F_SETSIG, SIGURG);  // The usual signal for a broken lease would end the process.
-  return ::fcntl(file->descriptor(), F_SETLEASE, F_RDLCK) != 0 && errno != EINVAL;
+  return ::fcntl(file->descriptor(), F_SETLEASE, F_RDLCK) != 0 &&
+         (errno != EINVAL || origin != DataFile::Origin::saved);
 }
 
 // The files of one SAVE. The log is a copy and no link, because Redis appends to it.
@@ -243,10 +245,11 @@ DumpSaver::State DumpSaver::state() const {
   return state_;
 }
 
-Result<void> DumpSaver::save_at_stop() {
+Result<void> DumpSaver::save_at_stop(int signal) {
   is_closing_ = true;
   resp::SettingValues settings = options_.settings();
-  if (!saves_at_stop(settings["save"], settings["shutdown-on-sigterm"], options_.files.is_append_only)) return {};
+  const std::string& words = settings[signal == SIGINT ? "shutdown-on-sigint" : "shutdown-on-sigterm"];
+  if (!saves_at_stop(settings["save"], words, options_.files.is_append_only)) return {};
   const auto progress = std::make_shared<Progress>();
   io::run_to_end(loops_[0], save_last(progress));
   // The files of another program are left alone on purpose.
@@ -292,16 +295,16 @@ void DumpSaver::read_saved_mark() {
 Result<void> DumpSaver::check_files_are_ours() const {
   Result<DataFiles> files = find_data_files(options_.files);
   if (!files) return fail(files.error());
+  const Result<DataFiles> changed = StoreNote::read(options_.store).find_changed(*files, options_.files, options_.store);
+  if (!changed) return fail(changed.error());
   const auto is_in_use = [this](const DataFile& file) {
-    return file.kind != FileKind::dump && may_have_writer(options_.files.folder / file.name);
+    return file.kind != FileKind::dump && may_have_writer(options_.files.folder / file.name, file.origin);
   };
   if (const auto used = std::ranges::find_if(*files, is_in_use); used != files->end()) {
     return fail(ErrorCode::precondition, "a running Redis may be writing " + used->name + "; if none is, send SAVE");
   }
-  files = StoreNote::read(options_.store).find_changed(*files, options_.files, options_.store);
-  if (!files) return fail(files.error());
-  if (files->empty()) return {};
-  return fail(ErrorCode::precondition, "another program has written " + files->front().name +
+  if (changed->empty()) return {};
+  return fail(ErrorCode::precondition, "another program has written " + changed->front().name +
                                            ". Send SAVE to replace it, or restart the server to choose");
 }
 

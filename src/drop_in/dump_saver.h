@@ -43,7 +43,7 @@ class DumpSaver final : public resp::Saver {
   std::shared_ptr<const Progress> begin() override;
   [[nodiscard]] State state() const override;
   // Call it when no client is served any more. It blocks until the files have all writes, if the settings ask for that.
-  Result<void> save_at_stop();
+  Result<void> save_at_stop(int signal);
 
  private:
   Task<void> follow_save_points();

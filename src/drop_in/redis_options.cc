@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <initializer_list>
 #include <iterator>
+#include <ranges>
 #include <utility>
 
 #include "core/counter_text.h"
+#include "core/limits.h"
 #include "core/redis_names.h"
 #include "core/text.h"
 #include "drop_in/default_user.h"
@@ -106,6 +108,19 @@ class GivenDirectives {
     return all.erase(0, 1);
   }
 
+  // Each class of clients has a hard limit, a soft one, and its seconds. There are no replicas.
+  static bool has_default_buffer_limits(const Directive& one) {
+    constexpr std::size_t words_of_class = 4;
+    const std::string text = io::lower_case(joined(one));
+    const std::vector<std::string_view> words = split(text, ' ');
+    const auto is_default = [](const auto& limits) {
+      if (limits.front() == "replica" || limits.front() == "slave") return limits.size() == words_of_class;
+      const std::string_view usual = limits.front() == "pubsub" ? "pubsub 32mb 8mb 60" : "normal 0 0 0";
+      return std::ranges::equal(limits, split(usual, ' '), resp::is_same_setting);
+    };
+    return std::ranges::all_of(words | std::views::chunk(words_of_class), is_default);
+  }
+
   // Even a harmless one must not swallow another, as in `--save 60 1 requirepass x`.
   void check(const Directive& one) {
     const DirectiveRule* const rule = find_rule(one.name);
@@ -114,10 +129,12 @@ class GivenDirectives {
     if (rule->treatment == Treatment::stops) {
       const Directive& last = *last_.at(one.name);
       const bool is_off = !one.values.empty() && one.values.size() == last.values.size() &&
-                          io::lower_case(joined(last)) == rule->harmless_value;
+                          resp::is_same_setting(joined(last), rule->harmless_value);
       if (!is_off) refuse(one, rule->advice);
     } else if (one.name == "save") {
       if (joined(one).find_first_not_of("0123456789 \"'") != std::string::npos) refuse(one, "it takes only numbers");
+    } else if (one.name == "client-output-buffer-limit") {
+      if (!has_default_buffer_limits(one)) refuse(one, rule->advice);
     } else if (rule->takes_several) {
       const auto is_directive = [](const std::string& value) { return value.ends_with("requirepass"); };
       if (one.values.empty() || std::ranges::any_of(one.values, is_directive)) refuse(one, "its values are wrong");
@@ -213,9 +230,34 @@ void read_reporting(GivenDirectives& given, RedisOptions& options) {
   }
 }
 
+void read_process(GivenDirectives& given, RedisOptions& options) {
+  for (const auto& [directive, path] : {std::pair("logfile", &options.log_file), {"pidfile", &options.pid_file}}) {
+    if (const std::string name = given.text(directive).value_or(""); !name.empty()) *path = options.files.folder / name;
+  }
+  // The server notifies systemd whenever that asks for it.
+  given.choice<bool>("supervised", {{"no", false}, {"auto", true}, {"systemd", true}});
+  for (const char* const name : {"shutdown-on-sigterm", "shutdown-on-sigint"}) {
+    const Result<std::string> words = resp::parse_setting(*find_rule(name)->form, given.text(name).value_or("default"));
+    if (!words) given.refuse(name, words.error().message);
+  }
+}
+
+// The default of Redis asks for nothing, although it is above our limit.
+void read_value_limit(GivenDirectives& given, RedisOptions& options) {
+  constexpr std::string_view name = "proto-max-bulk-len";
+  const std::optional<std::string> text = given.text(name);
+  if (!text || resp::is_same_setting(*text, "512mb")) return;
+  const std::uint64_t bytes = resp::parse_memory(*text).value_or(0);
+  if (bytes == 0 || bytes > limits::value_bytes_max) {
+    return given.refuse(name, "use a size of up to " + std::to_string(limits::value_bytes_max >> 20U) + "mb");
+  }
+  options.settings["value-max"] = std::to_string(bytes);
+}
+
 void read_expectations(GivenDirectives& given, RedisOptions& options) {
   given.number("databases", 1, redis_databases);
   given.number("timeout", 0, INT32_MAX);
+  given.number("tcp-keepalive", 0, INT32_MAX);
   const std::optional<std::uint64_t> bytes = resp::parse_memory(given.text("maxmemory").value_or("0"));
   if (!bytes) given.refuse("maxmemory", "use a size such as 512mb");
   options.memory_bytes_max = bytes.value_or(0);
@@ -238,6 +280,8 @@ Result<RedisOptions> options_of(const Directives& directives) {
   read_password(directives, given, options);
   read_access(given, options);
   read_reporting(given, options);
+  read_process(given, options);
+  read_value_limit(given, options);
   read_expectations(given, options);
   const std::string save_points = GivenDirectives::save_points(directives);
   if (!resp::parse_setting({resp::SettingForm::Kind::save_points}, save_points)) {

@@ -38,6 +38,8 @@ struct RedisOptions {
   resp::SettingValues live_settings;
   std::uint64_t memory_bytes_max = 0;
   FileOptions files;
+  std::filesystem::path log_file;  // These two are absolute, or empty if there is none.
+  std::filesystem::path pid_file;
   std::string ignored;  // It names the harmless directives.
   std::vector<std::string> warnings;
 };

@@ -102,14 +102,29 @@ class Volume:
         finally:
             self.process.send_signal(signal.SIGCONT)
 
-    def save_until_sync(self, number: int) -> bool:
-        """Sends SAVE to our server, and kills that at this sync. Returns whether the SAVE ended before."""
+    def _traced_saver(self, fault: str, *options: str) -> "subprocess.Popen[bytes]":
         if not shutil.which("strace"):
             pytest.skip("strace is not installed")
         threads = Path(f"/proc/{self.process.pid}/task").glob("*/comm")
         [saver] = [name.parent.name for name in threads if name.read_text().startswith("save")]
-        command = ["strace", "-o", "/dev/null", "-e", f"inject=fsync:signal=KILL:when={number}", "-p", saver]
-        with subprocess.Popen(command, stderr=subprocess.PIPE) as tracer, RespConnection(self.address) as redis:
+        command = ["strace", "-o", "/dev/null", "-e", f"inject={fault}", *options, "-p", saver]
+        return subprocess.Popen(command, stderr=subprocess.PIPE)
+
+    @contextlib.contextmanager
+    def without_leases(self) -> Iterator[None]:
+        """The saves of our running server meet the error of a file system that has none."""
+        logs = [self.path / "appendonly.aof", *self.path.glob("appendonlydir/*")]
+        with self._traced_saver("fcntl:error=EINVAL", *(f"--trace-path={log}" for log in logs)) as tracer:
+            try:
+                if not tracer.stderr or b"attached" not in tracer.stderr.readline():
+                    pytest.skip("strace may not attach here")
+                yield
+            finally:
+                tracer.terminate()
+
+    def save_until_sync(self, number: int) -> bool:
+        """Sends SAVE to our server, and kills that at this sync. Returns whether the SAVE ended before."""
+        with self._traced_saver(f"fsync:signal=KILL:when={number}") as tracer, RespConnection(self.address) as redis:
             try:
                 assert tracer.stderr
                 if not (said := tracer.stderr.readline()).endswith(b"attached\n"):

@@ -5,6 +5,7 @@
 
 #include "algorithms/pattern.h"
 #include "core/text.h"
+#include "resp/protocol/words.h"
 
 namespace armazem::resp {
 namespace {
@@ -12,8 +13,7 @@ namespace {
 using enum Treatment;
 
 constexpr std::string_view always_on_disk = "leave it out; every write is on disk before its answer";
-constexpr std::string_view in_foreground =
-    "leave it out; the server stays in the foreground and logs to standard error";
+constexpr std::string_view in_foreground = "leave it out; the server stays in the foreground";
 constexpr std::string_view one_budget = "leave it out; --memory-budget bounds what clients hold";
 constexpr std::string_view no_replication = "there is no replication; several servers share a database; see --store";
 constexpr std::string_view no_acl_users =
@@ -47,7 +47,12 @@ constexpr auto directive_rules = std::to_array<DirectiveRule>({
      "use --data DIRECTORY; 'armazem import' copies the data of a Redis"},
     settable("appendonly", one_of(yes_or_no), always_on_disk, mapped),
     {"maxclients", mapped, "use --max-connections NUMBER"},
-    settable("loglevel", one_of("debug, verbose, notice, warning, nothing"), "use --log-level LEVEL", mapped),
+    {"loglevel", mapped, "use --log-level LEVEL"},
+    {"logfile", mapped, "redirect standard error, which has the log"},
+    {"pidfile supervised", mapped, in_foreground},
+    {"proto-max-bulk-len", mapped, "use --value-max SIZE"},
+    {"client-output-buffer-limit", mapped, one_budget, {}, true},
+    settable("tcp-keepalive", number_from(0), "send CONFIG SET tcp-keepalive SECONDS", mapped),
     {"slowlog-log-slower-than commandlog-execution-slower-than", mapped, "use --slow-log DURATION"},
     settable("notify-keyspace-events", {SettingForm::Kind::event_classes},
              "send CONFIG SET notify-keyspace-events once; the store keeps it", mapped),
@@ -56,7 +61,7 @@ constexpr auto directive_rules = std::to_array<DirectiveRule>({
     {"aclfile", mapped, no_acl_users, ""},
     {"user", mapped, no_acl_users, {}, true},
     settable("save", {SettingForm::Kind::save_points}, always_on_disk, mapped),
-    settable("shutdown-on-sigterm", ways_to_stop, {}, mapped),
+    settable("shutdown-on-sigterm shutdown-on-sigint", ways_to_stop, {}, mapped),
 
     {"redis-password", stops, "use --redis-password-file FILE, or the variable ARMAZEM_REDIS_PASSWORD"},
     {"rename-command", stops, "commands cannot be renamed or hidden. Leave it out if clients may use that command"},
@@ -73,6 +78,19 @@ constexpr auto directive_rules = std::to_array<DirectiveRule>({
     {"import-mode", stops, "leave it out; keys always expire", "no"},
     {"daemonize", stops, in_foreground, "no"},
     {"unixsocketgroup", stops, "leave it out; give the socket's directory that group and the setgid bit", ""},
+    {"syslog-enabled", stops, "leave it out; send standard error to syslog, as systemd does", "no"},
+    {"log-format log-timestamp-format", stops, "leave it out; --log-format chooses text or JSON", "legacy"},
+    {"slowlog-max-len|commandlog-slow-execution-max-len", stops, "leave it out; the slow log has 128 entries", "128"},
+    {"locale-collate", stops, "leave it out; texts are ordered by their bytes", ""},
+    {"client-query-buffer-limit", stops, one_budget, "1073741824"},
+    {"maxmemory-clients", stops, one_budget, "0"},
+    {"oom-score-adj", stops, "leave it out; use OOMScoreAdjust of systemd, or oom_score_adj of Docker", "no"},
+    {"server-cpulist|server_cpulist bio-cpulist|bio_cpulist aof-rewrite-cpulist|aof_rewrite_cpulist "
+     "bgsave-cpulist|bgsave_cpulist",
+     stops, "leave it out; choose the processors with taskset or a cpuset", ""},
+    {"socket-mark-id", stops, "leave it out; sockets get no mark", "0"},
+    {"mptcp", stops, "leave it out; there is no multipath TCP", "no"},
+    {"availability-zone", stops, "leave it out; one server has no replica that clients could prefer", ""},
 
     settable("appendfsync", one_of("everysec, always, no"), always_on_disk),
     settable("stop-writes-on-bgsave-error", one_of(yes_or_no), always_on_disk),
@@ -80,16 +98,9 @@ constexpr auto directive_rules = std::to_array<DirectiveRule>({
     {"maxmemory-policy", harmless, "leave it out; nothing is evicted, as with noeviction"},
     {"databases", harmless, "leave it out; their number is fixed, and CONFIG GET databases shows it"},
     {"io-threads", harmless, "use --threads NUMBER"},
-    settable("tcp-keepalive", number_from(0), "leave it out; idle Redis clients get keepalive probes"),
-    {"logfile supervised pidfile", harmless, in_foreground},
     settable("busy-reply-threshold|lua-time-limit", any_count, "use --script-time DURATION"),
-    {"proto-max-bulk-len", harmless, "use --value-max SIZE"},
     {"tls-cert-file tls-key-file", harmless, own_tls},
     {"masterauth masteruser", harmless, no_replication, ""},
-    {"slowlog-max-len", harmless, "leave it out; the length is fixed, and CONFIG GET slowlog-max-len shows it"},
-    {"locale-collate", harmless, "leave it out; texts are ordered by their bytes", ""},
-    {"client-output-buffer-limit", harmless, one_budget, {}, true},
-    {"client-query-buffer-limit maxmemory-clients", harmless, one_budget},
     {"rdma-bind", harmless, {}, {}, true},
     {"ignore-warnings", harmless, {}, {}, true, any_text},
     // These tune encodings, memory, files and logs, or matter only with replicas, Redis Cluster or ACL users. They are all
@@ -128,13 +139,11 @@ constexpr auto directive_rules = std::to_array<DirectiveRule>({
         "cluster-replica-no-failover|cluster-slave-no-failover cluster-require-full-coverage "
         "cluster-allow-reads-when-down cluster-allow-pubsubshard-when-down cluster-allow-replica-migration",
         one_of(yes_or_no)),
-    settable("oom-score-adj", one_of("no, yes, relative, absolute")),
     settable("sanitize-dump-payload", one_of("no, yes, clients")),
     settable("acl-pubsub-default", one_of("allchannels, resetchannels")),
     settable("repl-diskless-load", one_of("disabled, on-empty-db, swapdb")),
     settable("propagation-error-behavior", one_of("ignore, panic, panic-on-replicas")),
     settable("cluster-preferred-endpoint-type", one_of("ip, hostname, unknown-endpoint")),
-    settable("shutdown-on-sigint", ways_to_stop),
     settable("oom-score-adj-values", {SettingForm::Kind::oom_scores}),
     settable("latency-tracking-info-percentiles", {SettingForm::Kind::percentiles}),
     settable("proc-title-template bind-source-addr replica-announce-ip|slave-announce-ip cluster-announce-ip "
@@ -142,16 +151,15 @@ constexpr auto directive_rules = std::to_array<DirectiveRule>({
              any_text),
     // Those of that kind that Redis reads only at its start, and those of later versions.
     {"*-max-listpack-* *-max-ziplist-* stream-node-max-* stream-idmp-* array-s* hash-seed "
-     "lazyfree-lazy-* lfu-* active-defrag-* disable-thp io-threads-do-reads events-per-io-thread *cpulist "
+     "lazyfree-lazy-* lfu-* active-defrag-* disable-thp io-threads-do-reads events-per-io-thread "
      "lookahead prefetch-batch-max-size tcp-backlog max-new-*-per-cycle rdbchecksum rdb-version-check "
      "*-incremental-fsync aof-load-corrupt-tail-max-size auto-aof-rewrite-* always-show-logo "
-     "set-proc-title syslog-* log-format log-timestamp-format hide-user-data-from-log "
-     "crash-*-enabled slowlog-entry-* commandlog-* key-memory-histograms extended-redis-compatibility mptcp "
-     "socket-mark-id",
+     "set-proc-title syslog-* hide-user-data-from-log "
+     "crash-*-enabled slowlog-entry-* commandlog-* key-memory-histograms extended-redis-compatibility",
      harmless},
     // These matter only with a feature that we lack, and whose own directive stops the start.
     {"repl-* replica-* slave-* primaryauth primaryuser min-*-max-lag dual-channel-replication-enabled "
-     "lua-replicate-commands availability-zone cluster-* tls-* enable-*-command enable-protected-configs rdma-* "
+     "lua-replicate-commands cluster-* tls-* enable-*-command enable-protected-configs rdma-* "
      "slot-migration-*",
      harmless},
 });
@@ -180,6 +188,12 @@ std::optional<std::string_view> harmless_value_of(std::string_view name) {
     if (rule.harmless_value && !entry_with_name(rule, name).empty()) return rule.harmless_value;
   }
   return std::nullopt;
+}
+
+bool is_same_setting(std::string_view value, std::optional<std::string_view> present) {
+  if (!present) return false;
+  const std::optional<std::uint64_t> bytes = parse_memory(value);
+  return value == *present || is_word(value, *present) || (bytes && bytes == parse_memory(*present));
 }
 
 std::vector<std::string_view> DirectiveRule::spellings_of(std::string_view name) const {

@@ -11,13 +11,17 @@
 
 namespace armazem::resp {
 
-enum class Treatment : std::uint8_t { mapped, harmless, stops };
+enum class Treatment : std::uint8_t {
+  mapped,  // It is obeyed. A value that cannot be obeyed stops the start.
+  harmless,  // Neither a client nor another program depends on it, or it concerns a feature whose own use gets an error.
+  stops,  // It does so unless it has its `harmless_value`.
+};
 
 struct DirectiveRule {
   std::string_view names;  // Spaces separate them, and each may be a pattern. A bar joins two spellings of one setting.
   Treatment treatment = Treatment::stops;
   std::string_view advice = {};  // It says what `armazem serve` has instead, and what to do about one that stops.
-  std::optional<std::string_view> harmless_value = {};  // It always holds, so it does not stop the start.
+  std::optional<std::string_view> harmless_value = {};  // It holds here, or is the default of Redis.
   bool takes_several = false;
   // With a form, CONFIG SET takes any value of it, and the names are no patterns. Otherwise the value must already hold.
   std::optional<SettingForm> form = {};
@@ -29,6 +33,8 @@ struct DirectiveRule {
 // Returns null for an unknown name.
 [[nodiscard]] const DirectiveRule* find_rule(std::string_view name);
 [[nodiscard]] std::optional<std::string_view> harmless_value_of(std::string_view name);
+// It ignores the letter case and the unit of a size. `present` is in lower case, or nullopt if it is not known.
+[[nodiscard]] bool is_same_setting(std::string_view value, std::optional<std::string_view> present);
 
 // ---- for those who give the settings of Redis to our other commands
 

@@ -8,7 +8,9 @@
 #include <array>
 #include <utility>
 
+#include "core/counter_text.h"
 #include "resp/limits.h"
+#include "resp/pubsub/broker.h"
 #include "resp/socket_ends.h"
 #include "server/handshake.h"
 #include "server/socket_queues.h"
@@ -18,12 +20,24 @@ namespace {
 
 // Idle connections stay open, so the system must find those whose client is gone. The probes also keep a NAT from
 // forgetting a worker that waits; some do that after four minutes.
-void tune_socket(int descriptor) noexcept {
-  const int on = 1;
-  const int idle_seconds = 60;
-  ::setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-  ::setsockopt(descriptor, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
-  ::setsockopt(descriptor, IPPROTO_TCP, TCP_KEEPIDLE, &idle_seconds, sizeof idle_seconds);
+void tune_socket(int descriptor, const SettingValues& settings) noexcept {
+  constexpr int idle_seconds_default = 60;
+  constexpr std::int64_t idle_seconds_max = 32'767;  // Linux refuses more.
+  constexpr int probes = 3;
+  const auto set = [descriptor](int level, int name, int value) {
+    ::setsockopt(descriptor, level, name, &value, sizeof value);
+  };
+  set(IPPROTO_TCP, TCP_NODELAY, 1);
+  const auto given = settings.find("tcp-keepalive");
+  int idle_seconds = idle_seconds_default;
+  if (given != settings.end()) {
+    // As in Redis, a client that is gone is found after twice the time.
+    idle_seconds = static_cast<int>(std::min(parse_counter(given->second).value_or(0), idle_seconds_max));
+    set(IPPROTO_TCP, TCP_KEEPINTVL, std::max(idle_seconds / probes, 1));
+    set(IPPROTO_TCP, TCP_KEEPCNT, probes);
+  }
+  set(SOL_SOCKET, SO_KEEPALIVE, idle_seconds > 0 ? 1 : 0);
+  if (idle_seconds > 0) set(IPPROTO_TCP, TCP_KEEPIDLE, idle_seconds);
 }
 
 }  // namespace
@@ -37,7 +51,7 @@ Link::Link(io::FileDescriptor descriptor, const ListenerLoop& loop, const Server
       socket(std::move(descriptor), on.loop),
       out(socket, on, options.write_timeout, std::move(events)),
       deliveries(session.services.hand_over) {
-  tune_socket(socket.descriptor());
+  tune_socket(socket.descriptor(), session.services.broker->settings().values());
   session.activity.accepted = session.activity.last_input = on.coarse_now;
   note_socket_ends(socket.descriptor(), session.activity);
 }

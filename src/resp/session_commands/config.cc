@@ -25,6 +25,18 @@
 namespace armazem::resp {
 namespace {
 
+std::string redis_log_level() {
+  if (log::enabled(log::Level::debug)) return "debug";
+  if (log::enabled(log::Level::info)) return "notice";
+  return log::enabled(log::Level::warn) ? "warning" : "nothing";
+}
+
+// Only `armazem redis-server` writes the files of Redis.
+bool has_effect(std::string_view name, const Services& services) {
+  if (name == notification_setting || name == timeout_setting || name == "tcp-keepalive") return true;
+  return services.saver != nullptr && (name == "save" || name.starts_with("shutdown-on-"));
+}
+
 // Returns what was set, and for the settings that clients ask for, what is true here.
 SettingValues shown_settings(const Session& session) {
   const Services& services = session.services;
@@ -36,6 +48,7 @@ SettingValues shown_settings(const Session& session) {
       {"appendfsync", "always"},
       {"appendonly", "yes"},
       {"databases", std::to_string(redis_databases)},
+      {"loglevel", redis_log_level()},
       {"maxclients", std::to_string(options.connections_max)},
       {"maxmemory", "0"},
       {"maxmemory-policy", "noeviction"},
@@ -58,12 +71,6 @@ std::optional<std::string_view> present_value(const Session& session, const Sett
   if (const auto found = shown.find(name); found != shown.end()) return found->second;
   if (name == "requirepass" && !session.services.access.needs_keys()) return "";
   return harmless_value_of(name);
-}
-
-bool is_same_setting(std::string_view value, std::optional<std::string_view> present) {
-  if (!present) return false;
-  const std::optional<std::uint64_t> bytes = parse_memory(value);
-  return value == *present || is_word(value, *present) || (bytes && bytes == parse_memory(*present));
 }
 
 std::string failed_setting_error(std::string_view name, std::string_view why) {
@@ -117,7 +124,7 @@ Task<std::optional<std::string>> change_settings(Session& session, SettingValues
       co_await call_store(session, [&](Deadline until) { return settings.change(changed, until); }, retry);
   if (!done) co_return store_error(done.error());
   for (const auto& [name, value] : changed) {
-    if (before.contains(name) || name == notification_setting || name == timeout_setting) continue;
+    if (before.contains(name) || has_effect(name, session.services)) continue;
     log::info("this setting of CONFIG SET has no effect here", {{"setting", name}});
   }
   co_return std::optional<std::string>();

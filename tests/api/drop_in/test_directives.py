@@ -1,6 +1,7 @@
 """`armazem redis-server` takes the flags and the configuration of Redis, and is never more open than they ask."""
 
 import json
+import os
 import re
 import socket
 import stat
@@ -10,7 +11,8 @@ import pytest
 
 from support.redis_volume import Volume
 from support.resp import RespConnection
-from support.server import run_to_exit
+from support.server import STOP_SECONDS, run_to_exit
+from support.wait import until
 
 SECRET = "s3cret"
 
@@ -63,6 +65,20 @@ def test_the_password_holds_and_is_not_shown(volume: Volume, arguments: list[str
         ("--appendonly maybe", "yes no"),
         ("--databases 257", "1 to 256"),
         ("--cluster-enabled yes", "no replication"),
+        ("--syslog-enabled yes", "to syslog"),
+        ("--supervised upstart", "no auto systemd"),
+        ("--logfile missing/redis.log", "logfile: "),
+        ("--slowlog-max-len 1024", "128 entries"),
+        ("--locale-collate pt_PT", "their bytes"),
+        ("--oom-score-adj yes", "OOMScoreAdjust"),
+        ("--server-cpulist 0-1", "taskset"),
+        ("--proto-max-bulk-len 1gb", "up to 64mb"),
+        ("--client-output-buffer-limit normal 1mb 0 0", "--memory-budget"),
+        ("--client-output-buffer-limit replica 0 0 0 pubsub 0 0 0", "--memory-budget"),
+        ("--client-output-buffer-limit replica 0", "--memory-budget"),
+        ("--maxmemory-clients 5%", "--memory-budget"),
+        ("--shutdown-on-sigint never", "nosave"),
+        ("--tcp-keepalive often", "a number"),
         ("--dir missing", "no folder"),
         ("missing.conf", "cannot read"),
         (".", "cannot read"),
@@ -82,6 +98,58 @@ def test_an_empty_variable_does_not_hide_a_directive(volume: Volume, name: str) 
 @pytest.mark.parametrize("value", ["300s", "-1", ""])
 def test_a_malformed_timeout_stops_the_start(volume: Volume, value: str) -> None:
     assert "timeout: " in volume.refusal("--timeout", value)
+
+
+def test_the_defaults_of_redis_ask_for_nothing(volume: Volume) -> None:
+    limits = ("normal 0 0 0", "replica 256mb 64mb 60", "pubsub 32mb 8388608 60 slave 1 2 3")
+    lines = [f"client-output-buffer-limit {one}" for one in limits]
+    lines += ["proto-max-bulk-len 512MB", "client-query-buffer-limit 1gb", "slowlog-max-len 128", "oom-score-adj no"]
+    lines += ['logfile ""', 'locale-collate ""', "supervised auto", "syslog-enabled no", "maxmemory-clients 0"]
+    (volume.path / "redis.conf").write_text("\n".join(lines))
+    with volume.ours("redis.conf") as redis:
+        assert redis("SET", "a", bytes(2 << 20)) == "OK"
+
+
+def test_a_lower_limit_for_values_holds(volume: Volume) -> None:
+    with volume.ours("--proto-max-bulk-len", "1mb") as redis:
+        assert redis("SET", "a", bytes(1 << 20)) == "OK"
+        assert "allows 1048576" in redis("APPEND", "a", "x").text
+
+
+def test_other_programs_find_the_log_and_the_process(volume: Volume) -> None:
+    log, pid_file = volume.path / "redis.log", volume.path / "redis.pid"
+    log.write_text("earlier\n")
+    with volume.starting("--logfile", log.name, "--pidfile", pid_file.name) as server:
+        until(lambda: "Ready to accept" in log.read_text(), 120, "the start")
+        assert pid_file.read_text() == f"{server.pid}\n" and pid_file.stat().st_mode & stat.S_IROTH
+        rotated = log.rename(volume.path / "redis.log.1")
+        until(log.exists, 30, "the new log")
+        server.terminate()
+        assert server.wait(STOP_SECONDS) == 0
+    assert rotated.read_text().startswith("earlier\n") and "stopped" in log.read_text()
+    assert not pid_file.exists() and volume.log() == ""
+
+
+def seconds_until_probe(redis: RespConnection) -> float | None:
+    """Reads the timer of the server's socket, once that no longer waits for an acknowledgement."""
+    ends = [f":{address[1]:04X}" for address in (redis.socket.getpeername(), redis.socket.getsockname())]
+
+    def timer() -> list[str]:
+        rows = (line.split() for line in Path("/proc/net/tcp").read_text().splitlines())
+        timers = (row[5].split(":") for row in rows if [row[1][-5:], row[2][-5:]] == ends and row[3] == "01")
+        return next((one for one in timers if one[0] in ("00", "02")), [])
+
+    assert redis("PING") == "PONG"
+    kind, ticks = until(timer, 30, "the idle socket")
+    return int(ticks, 16) / os.sysconf("SC_CLK_TCK") if kind == "02" else None
+
+
+def test_tcp_keepalive_holds_for_new_connections(volume: Volume) -> None:
+    with volume.ours("--tcp-keepalive", "3000") as redis:
+        assert 2000 < (seconds_until_probe(redis) or 0) <= 3000
+        assert redis("CONFIG", "SET", "tcp-keepalive", 0) == "OK"
+        with RespConnection(volume.address) as later:
+            assert seconds_until_probe(later) is None
 
 
 def test_a_password_that_would_be_ignored(volume: Volume) -> None:

@@ -2,6 +2,7 @@
 
 import contextlib
 import shutil
+import signal
 
 import pytest
 
@@ -89,6 +90,31 @@ def test_a_trial_leaves_the_log_of_a_running_redis_alone(volume, tmp_path_factor
             send(ours, "DEL real")
         send(redis, "SET later 1")
     assert keys_in_redis(volume, "--appendonly", "yes") == 2
+
+
+def test_without_leases_only_a_log_of_ours_is_replaced_unasked(volume):
+    with volume.theirs("--appendonly", "yes") as redis:
+        send(redis, "SET a 1")
+    with volume.ours("--appendonly", "yes") as ours, volume.without_leases():
+        send(ours, "SET b 1")
+        assert ours("CONFIG", "SET", "save", "0 1") == "OK"
+        until(lambda: "a running Redis may be writing" in volume.log(), 30, "the refusal")
+        send(ours, "SAVE; SET c 1")
+        until(lambda: b"rdb_saves:2" in ours("INFO", "persistence"), 60, "the next save point")
+    assert keys_in_redis(volume, "--appendonly", "yes") == 3
+
+
+@pytest.mark.parametrize(("ignored", "stop"), [("sigterm", signal.SIGINT), ("sigint", signal.SIGTERM)])
+@pytest.mark.parametrize("saves", [True, False])
+def test_each_signal_has_its_own_directive(volume, ignored, stop, saves):
+    name = ignored if saves else stop.name.lower()
+    with volume.starting(f"--shutdown-on-{name}", "nosave") as server:
+        volume.wait_until_ready()
+        with RespConnection(volume.address) as redis:
+            send(redis, "SET a 1")
+        server.send_signal(stop)
+        assert server.wait(STOP_SECONDS) == 0
+    assert volume.dump.exists() == saves
 
 
 def test_a_reader_of_the_log_does_not_hold_up_the_save(volume):

@@ -20,7 +20,7 @@ NOT_SUPPORTED = "ERR CONFIG SET is not supported"
 EVENTS = b"notify-keyspace-events"
 # Like those of TLS, these would change what the server does, so they take only our value.
 PROMISES = """bind port protected-mode maxclients maxmemory proto-max-bulk-len slowlog-log-slower-than
-    client-output-buffer-limit client-query-buffer-limit maxmemory-clients"""
+    client-output-buffer-limit client-query-buffer-limit maxmemory-clients loglevel"""
 HOST_NAMES = (b"cluster-announce-hostname", b"cluster-announce-human-nodename")  # Only Redis checks their letters.
 
 Pair = tuple[RespConnection, RespConnection, RealRedis]
@@ -172,6 +172,7 @@ def test_a_promise_that_does_not_hold_is_refused(own_pair: Sides, connect_redis:
     redis = connect_redis(own_pair.sending)
     before = redis("CONFIG", "GET", "*")
     promises = ["maxmemory 1gb", "maxmemory-policy allkeys-lru", "min-replicas-to-write 1", "slowlog-max-len 5"]
+    promises += ["loglevel nothing", "oom-score-adj yes"]
     for words in (*promises, "requirepass s3cret", "masterauth s3cret"):
         answer = redis("CONFIG", "SET", "hz", 99, *words.split())
         assert_error(answer, NOT_SUPPORTED, words.split()[0])
