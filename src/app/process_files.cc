@@ -24,8 +24,8 @@ Result<io::File> open_readable(const std::filesystem::path& path, int flags) {
 }
 
 bool is_standard_error(const std::filesystem::path& path) noexcept {
-  struct stat named {};
-  struct stat present {};
+  struct stat named{};
+  struct stat present{};
   return ::stat(path.c_str(), &named) == 0 && ::fstat(STDERR_FILENO, &present) == 0 && named.st_dev == present.st_dev &&
          named.st_ino == present.st_ino;
 }

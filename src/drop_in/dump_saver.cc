@@ -295,7 +295,8 @@ void DumpSaver::read_saved_mark() {
 Result<void> DumpSaver::check_files_are_ours() const {
   Result<DataFiles> files = find_data_files(options_.files);
   if (!files) return fail(files.error());
-  const Result<DataFiles> changed = StoreNote::read(options_.store).find_changed(*files, options_.files, options_.store);
+  const Result<DataFiles> changed =
+      StoreNote::read(options_.store).find_changed(*files, options_.files, options_.store);
   if (!changed) return fail(changed.error());
   const auto is_in_use = [this](const DataFile& file) {
     return file.kind != FileKind::dump && may_have_writer(options_.files.folder / file.name, file.origin);
