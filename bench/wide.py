@@ -13,8 +13,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[1]
-sys.path.append(str(ROOT / "tests"))
+sys.path.append(str(Path(__file__).resolve().parents[1] / "tests"))
 
 from lib.armazem import Armazem
 from lib.hot_key import own_postgres
@@ -27,6 +26,7 @@ from lib.wide_loads.load import Clock, Interface, Load, measure, process_nanosec
 from lib.wide_loads.report import Row, report
 from support.resp import RespConnection
 
+ROOT = Path(__file__).resolve().parents[1]
 LOADS = {
     "http": http_port.LOADS,
     "cli": command_line.LOADS,

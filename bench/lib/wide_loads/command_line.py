@@ -6,12 +6,11 @@ import subprocess
 from collections.abc import Iterable
 from pathlib import Path
 
-from support.resp import encode
-
 from lib.armazem import clean_environment
 from lib.processes import Failed, wait_until
 from lib.wide_loads.data import Data
 from lib.wide_loads.load import Load, Round
+from support.resp import encode
 
 TIMEOUT_SECONDS = 120
 WRITE_INTERVAL_SECONDS = 0.1
@@ -112,7 +111,10 @@ class ValkeyCommandLine(ChildProcesses):
         words, given = self._data.expand(load.text).split(), b""
         if words[0] == "--pipe":
             prefix = self._data.key_of("imported:")
-            words, given = words[:1], b"".join(encode("SET", prefix + key, value) for key, value in self._data.entries())
+            words, given = (
+                words[:1],
+                b"".join(encode("SET", prefix + key, value) for key, value in self._data.entries()),
+            )
 
         def run() -> int:
             run_checked([*self._command, *words], given)

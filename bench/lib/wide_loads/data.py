@@ -8,9 +8,8 @@ import itertools
 import random
 from collections.abc import Callable, Iterable, Iterator
 
-from support.resp import Error, RespConnection
-
 from lib.processes import Failed
+from support.resp import Error, RespConnection
 
 Command = tuple[object, ...]
 ITEMS_PER_COMMAND = 500
@@ -24,8 +23,14 @@ def send_checked(redis: RespConnection, commands: list[Command]) -> None:
             raise Failed(f"{command[0]}: {answer.text}")
 
 
+def batches(items: Iterable[Command], size: int) -> Iterator[list[Command]]:
+    rest = iter(items)
+    while batch := list(itertools.islice(rest, size)):
+        yield batch
+
+
 def in_parts(beginning: Command, items: Iterable[Command]) -> Iterator[Command]:
-    for part in itertools.batched(items, ITEMS_PER_COMMAND, strict=False):
+    for part in batches(items, ITEMS_PER_COMMAND):
         yield (*beginning, *itertools.chain.from_iterable(part))
 
 
@@ -59,8 +64,8 @@ class Data:
         key = self.key_of(fixture)
         commands = itertools.chain([("DEL", key)], self._fixtures()[fixture](key))
         size = COMMANDS_PER_PIPELINE if "stream" in fixture else 4
-        for part in itertools.batched(commands, size, strict=False):
-            send_checked(self.redis, list(part))
+        for part in batches(commands, size):
+            send_checked(self.redis, part)
         self._filled.add(fixture)
 
     def forget_fixtures(self) -> None:

@@ -11,9 +11,9 @@ async function call(method: string, given: unknown[]): Promise<void> {
   if (method === 'lock') return (await store.lock(...given)).release();
   const result = await store[method](...given);
   if (!result?.[Symbol.asyncIterator]) return;
-  for await (const _ of result) {
-    if (method === 'watch') break;
-  }
+  if (method !== 'watch') return void await Array.fromAsync(result);
+  await result.next();
+  await result.return();
 }
 
 console.log(Object.getOwnPropertyNames(Store.prototype).filter((name) => name !== 'constructor').join(' '));

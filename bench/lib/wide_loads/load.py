@@ -62,7 +62,7 @@ def measure(load: Load, data: Data, interface: Interface, server: Clock, seconds
     data.begin_load(load.text)
     rounds: list[tuple[int, int]] = []
     spent = 0.0
-    while spent < seconds or (len(rounds) < ROUNDS_MIN and spent < 10 * seconds):
+    while not rounds or spent < seconds * (10 if len(rounds) < ROUNDS_MIN else 1):
         if load.refills:
             data.fill(load.refills)
             spent += seconds / 4
@@ -74,7 +74,9 @@ def measure(load: Load, data: Data, interface: Interface, server: Clock, seconds
         time.sleep(0)  # The kernel books a thread's time when that stops running.
         rounds.append((clock() - before, calls))
         spent += time.monotonic() - begun
-    if load.refills:
-        data.forget_fixtures() if load.text.startswith("FLUSH") else data.fill(load.refills)
+    if load.text.startswith("FLUSH"):
+        data.forget_fixtures()
+    elif load.refills:
+        data.fill(load.refills)
     counted = rounds[1:] or rounds
     return sum(nanoseconds for nanoseconds, _ in counted) / sum(calls for _, calls in counted) / 1000

@@ -1,14 +1,13 @@
-"""The loads of the Redis port. Semicolons join commands that leave the data as large as it was, and count as one call."""
+"""The loads of the Redis port. Commands that semicolons join leave the data as large as it was, and are one call."""
 
 import hashlib
 from collections.abc import Iterable
 from dataclasses import replace
 
-from support.resp import Error, RespConnection, encode
-
 from lib.processes import Failed
 from lib.wide_loads.data import Data
 from lib.wide_loads.load import Load, Round
+from support.resp import Error, RespConnection, encode
 
 RATIO_MAX = 3
 RATIO_MAX_FOR_ALL_KEYS = 5
@@ -43,7 +42,8 @@ LLEN {list} | LINDEX {list} {rank} | LRANGE {list} 0 9 | LSET {list} {rank} {mem
 LPUSH {list} {member}; RPOP {list} | RPUSH {list} {member}; LPOP {list} | LPUSHX {list} {member}; BRPOP {list} 1
 RPUSHX {list} {member}; BLPOP {list} 1 | RPUSH {list} {member}; LMPOP 1 {list} LEFT
 RPUSH {list} {member}; BLMPOP 1 1 {list} LEFT | RPUSH {list} {member}; LTRIM {list} 1 -1
-LMOVE {list} {list} LEFT RIGHT | BLMOVE {list} {list} LEFT RIGHT 1 | RPOPLPUSH {list} {list} | BRPOPLPUSH {list} {list} 1
+LMOVE {list} {list} LEFT RIGHT | BLMOVE {list} {list} LEFT RIGHT 1 | RPOPLPUSH {list} {list}
+BRPOPLPUSH {list} {list} 1
 LPUSH {list} {new}; LPOS {list} {new}; LINSERT {list} AFTER {new} {new}; LREM {list} 2 {new}
 ZSCORE {zset} {member} | ZMSCORE {zset} {member} {other_member} | ZCARD {zset} | ZRANK {zset} {member}
 ZREVRANK {zset} {member} | ZCOUNT {zset} 0 {rank} | ZLEXCOUNT {words} - [{member} | ZRANDMEMBER {zset}
@@ -51,7 +51,8 @@ ZRANGE {zset} 0 9 WITHSCORES | ZREVRANGE {zset} 0 9 | ZRANGEBYSCORE {zset} {rank
 ZREVRANGEBYSCORE {zset} {rank} -inf LIMIT 0 10 | ZRANGEBYLEX {words} [{member} + LIMIT 0 10
 ZREVRANGEBYLEX {words} [{member} - LIMIT 0 10 | ZSCAN {zset} 0 COUNT 100 | ZRANGESTORE {target} {zset} 0 9
 ZINCRBY {zset} 1 {member} | ZADD {zset} {rank} {new}; ZREM {zset} {new} | ZADD {zset} -1 {new}; ZPOPMIN {zset}
-ZADD {zset} inf {new}; ZPOPMAX {zset} | ZADD {zset} -1 {new}; BZPOPMIN {zset} 1 | ZADD {zset} inf {new}; BZPOPMAX {zset} 1
+ZADD {zset} inf {new}; ZPOPMAX {zset} | ZADD {zset} -1 {new}; BZPOPMIN {zset} 1
+ZADD {zset} inf {new}; BZPOPMAX {zset} 1
 ZADD {zset} -1 {new}; ZMPOP 1 {zset} MIN | ZADD {zset} -1 {new}; BZMPOP 1 1 {zset} MIN
 ZADD {zset} -1 {new}; ZREMRANGEBYRANK {zset} 0 0 | ZADD {zset} -1 {new}; ZREMRANGEBYSCORE {zset} -1 -1
 ZADD {words} 0 {new}; ZREMRANGEBYLEX {words} [{new} [{new} | ZINTERCARD 2 {zset} {other_zset} LIMIT 10
@@ -60,7 +61,8 @@ GEOADD {places} 9 38 {new}; ZREM {places} {new} | GEOSEARCH {places} FROMMEMBER 
 GEOSEARCHSTORE {target} {places} FROMMEMBER {member} BYRADIUS {radius} km | GEORADIUS {places} 9 38 {radius} km
 GEORADIUS_RO {places} 9 38 {radius} km | GEORADIUSBYMEMBER {places} {member} {radius} km
 GEORADIUSBYMEMBER_RO {places} {member} {radius} km
-XLEN {stream} | XRANGE {stream} {id} + COUNT 10 | XREVRANGE {stream} {id} - COUNT 10 | XREAD COUNT 10 STREAMS {stream} {id}
+XLEN {stream} | XRANGE {stream} {id} + COUNT 10 | XREVRANGE {stream} {id} - COUNT 10
+XREAD COUNT 10 STREAMS {stream} {id}
 XINFO STREAM {stream} | XINFO GROUPS {stream} | XPENDING {stream} group | XPENDING {stream} group {id} + 10
 XCLAIM {stream} group worker 0 {id} | XAUTOCLAIM {stream} group worker 0 {id} COUNT 10
 XGROUP CREATE {stream} {new} $; XGROUP DESTROY {stream} {new} | XSETID {stream} {size}-0
@@ -71,7 +73,8 @@ XADD {new} 1-0 job {member}; XDEL {new} 1-0; DEL {new}
 MULTI; INCR {counter}; EXEC | MULTI; DISCARD | WATCH {key}; UNWATCH
 EVAL SOURCE 1 {hash} {member} | EVAL_RO SOURCE 1 {hash} {member} | EVALSHA SHA 1 {hash} {member}
 EVALSHA_RO SHA 1 {hash} {member} | SCRIPT EXISTS SHA
-PUBLISH {key} {value} | SPUBLISH {key} {value} | SUBSCRIBE {key}; UNSUBSCRIBE {key} | PSUBSCRIBE {key}; PUNSUBSCRIBE {key}
+PUBLISH {key} {value} | SPUBLISH {key} {value} | SUBSCRIBE {key}; UNSUBSCRIBE {key}
+PSUBSCRIBE {key}; PUNSUBSCRIBE {key}
 SSUBSCRIBE {key}; SUNSUBSCRIBE {key} | PUBSUB NUMSUB {key}
 PING | ECHO {value} | TIME | ROLE | HELLO 2 | RESET | WAIT 0 0 | ACL WHOAMI | CLIENT ID | CLIENT LIST | COMMAND COUNT
 CONFIG GET timeout | MODULE LIST | SLOWLOG LEN | AUTH {member} | CLUSTER INFO | READONLY | READWRITE | MONITOR | QUIT

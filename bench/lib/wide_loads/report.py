@@ -35,7 +35,7 @@ class Row:
         def pair(figures: list[float]) -> str:
             return " / ".join(f"{figure:,.1f}" if figure < 100 else f"{figure:,.0f}" for figure in figures)
 
-        growth = "" if self.load.is_whole else f"{self.growth():.1f}"
+        growth = "" if self.load.is_whole or len(self.ours) == 1 else f"{self.growth():.1f}"
         figures = pair(self.ours), pair(self.theirs), pair(self.ratios())
         return [f"`{self.load.text}`", *figures, growth, "missed" if self.excess() > 1 else ""]
 
