@@ -27,13 +27,16 @@ void add_flag(CLI::App& command, const FlagSpec& flag, bool shows_all) {
   });
 }
 
-void add_parts(CLI::App& app, const CommandSpec& command, bool shows_all) {
+// If `chosen` names one of the commands, the others are left out. Adding all their flags would take milliseconds.
+void add_parts(CLI::App& app, const CommandSpec& command, bool shows_all, std::string_view chosen = {}) {
   app.footer(command.footer);
   if (std::ranges::contains(command.flags, "", &FlagSpec::group)) {
     app.set_help_all_flag("--help-all", "Print the rarely needed options, too");
   }
   for (const FlagSpec& flag : command.flags) add_flag(app, flag, shows_all);
+  const bool has_chosen = std::ranges::contains(command.commands, chosen, &CommandSpec::name);
   for (const CommandSpec& below : command.commands) {
+    if (has_chosen && below.name != chosen) continue;
     CLI::App& added = *app.add_subcommand(below.name, below.about)->group(below.group);
     if (!below.commands.empty()) added.require_subcommand(1);
     add_parts(added, below, shows_all);
@@ -143,7 +146,7 @@ std::optional<ExitRequest> parse(const CommandSpec& program, const std::string& 
   if (first == "__manual") return ExitRequest{0, man_section(program, program.name), ""};
   CLI::App app{program.about, program.name};
   if (!version.empty()) app.set_version_flag("--version", version);
-  add_parts(app, program, std::ranges::contains(argv, argv + argc, std::string_view("--help-all")));
+  add_parts(app, program, std::ranges::contains(argv, argv + argc, std::string_view("--help-all")), first);
   try {
     app.parse(words_to_parse(program, take_words_after_dashes(program, argc, argv), argv));
   } catch (const CLI::ParseError& error) {
