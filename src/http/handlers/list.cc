@@ -243,34 +243,49 @@ constexpr std::size_t deletes_at_once = 128;
 struct Step {
   std::size_t keys = 0;  // counted or deleted
   std::size_t value_bytes = 0;
-  std::vector<DeclaredKey> expired;  // of the current page
+  std::vector<const ScanEntry*> doomed;  // These are of the current page.
   std::optional<Error> failure;
   ClientTag client = ClientTag::none;
 };
 
+// A repetition with the same Idempotency-Key must find each delete in its key's history, so each is a write of its own.
 // Only a key that exists, so that a repeated step counts nothing twice. A condition is also never left in the queue.
 Task<void> delete_key(const Services& services, const ScanEntry& entry, std::string_view idempotency_key, Step& step) {
   const Key& key = entry.key;
   WriteRequest write{.kind = Mutation::Kind::remove, .key = key, .condition = {Condition::Kind::if_present, {}}};
   write.client = step.client;
-  if (!idempotency_key.empty()) write.op = digest_op_id({idempotency_key, write.kind, key.text(), {}, {}, 0});
+  write.op = digest_op_id({idempotency_key, write.kind, key.text(), {}, {}, 0});
   const WriteResult result = co_await services.writer->write(std::move(write));
   if (!result.answer) {
     step.failure = result.answer.error();
   } else if (result.answer->kind == WriteAnswer::Kind::deleted && !result.answer->replayed) {
     ++step.keys;
   } else if (result.answer->kind == WriteAnswer::Kind::condition_failed && entry.record.expires_at_ms) {
-    step.expired.push_back({key, false});
+    step.doomed.push_back(&entry);
   }
 }
 
-// These are not counted. But a clock that is ahead may only hide them, and they must not return when it is corrected.
-Task<void> delete_expired(Transactor& transactor, Step& step, Deadline deadline) {
-  const auto deletion = std::make_shared<Deletion>();
-  deletion->keys = std::exchange(step.expired, {});
-  deletion->client = step.client;
-  const Result<Transactor::Done> done = co_await transactor.write(deletion, deadline);
-  if (!done) step.failure = done.error();
+// Expired values are not counted. But a clock that is ahead may only hide them, and they must not return when it is
+// corrected. The store may have to read the values while other writes wait, so their bytes limit a transaction.
+Task<void> delete_doomed(Transactor& transactor, Step& step) {
+  const std::vector<const ScanEntry*> doomed = std::exchange(step.doomed, {});
+  for (auto next = doomed.begin(); next != doomed.end() && !step.failure;) {
+    const auto deletion = std::make_shared<Deletion>();
+    deletion->client = step.client;
+    for (std::size_t bytes = 0; next != doomed.end() && bytes < limits::batch_bytes_max; ++next) {
+      bytes += (*next)->value_bytes;
+      deletion->keys.push_back({(*next)->key, false});
+    }
+    const Deadline deadline = Deadline::after(MonotonicClock::now(), transactor.store_timeout());
+    const Result<Transactor::Done> done = co_await transactor.write(deletion, deadline);
+    if (!done) {
+      step.failure = done.error();
+    } else if (*done != Transactor::Done::yes) {
+      step.failure = Error(ErrorCode::internal, "the delete would read too much");
+    } else {
+      step.keys += deletion->live_keys;
+    }
+  }
 }
 
 }  // namespace
@@ -348,11 +363,16 @@ Task<std::optional<Problem>> count_or_delete_keys(const Services& services, Requ
     }
     for (const ScanEntry& entry : page->entries) {
       step.value_bytes += has_head(entry.record) ? flat_size_in_head(entry.record.value.bytes) : entry.value_bytes;
-      if (deletes) deleting.spawn(delete_key(services, entry, request.write.idempotency_key, step));
-      else ++step.keys;
+      if (!deletes) {
+        ++step.keys;
+      } else if (request.write.idempotency_key.empty()) {
+        step.doomed.push_back(&entry);
+      } else {
+        deleting.spawn(delete_key(services, entry, request.write.idempotency_key, step));
+      }
     }
     co_await deleting.join();
-    if (!step.failure && !step.expired.empty()) co_await delete_expired(*services.transactor, step, deadline);
+    if (!step.failure && !step.doomed.empty()) co_await delete_doomed(*services.transactor, step);
     if (step.failure) break;
     rest.after = page->next_after;
     co_await others_first(request.turn);

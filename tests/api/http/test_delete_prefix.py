@@ -49,6 +49,15 @@ def test_deletes_the_prefix_and_nothing_else(client, prefix):
     assert delete_all(client, prefix) == 0, "a repetition counts nothing twice"
 
 
+def test_a_repetition_with_an_idempotency_key_spares_a_new_value(client, prefix):
+    fill(client, prefix, 3)
+    headers = {"Idempotency-Key": prefix}
+    assert client.request("DELETE", f"/store?prefix={prefix}", headers).json() == {"deleted": 3}
+    fill(client, prefix, 1)
+    assert client.request("DELETE", f"/store?prefix={prefix}", headers).json() == {"deleted": 0}
+    assert delete_all(client, prefix) == 1
+
+
 def test_a_watch_sees_each_delete(client, server, prefix):
     fill(client, prefix, 3)
     stream = EventStream(server.address, f"prefix={prefix}")
