@@ -1,9 +1,9 @@
 #include "algorithms/bitmap.h"
 
 #include <algorithm>
-#include <bit>
 #include <cstring>
 #include <functional>
+#include <span>
 
 namespace armazem::bitmap {
 namespace {
@@ -15,12 +15,16 @@ bool bit_at(std::string_view bytes, std::uint64_t at) noexcept {
   return at / 8 < bytes.size() && (static_cast<unsigned char>(bytes[at / 8]) & (0x80U >> (at % 8))) != 0;
 }
 
+std::uint64_t first_word(const char* bytes) noexcept {
+  std::uint64_t word = 0;
+  std::memcpy(&word, bytes, sizeof word);
+  return word;
+}
+
 // Returns nullopt unless a whole word of the range begins at this bit.
 std::optional<std::uint64_t> word_at(std::string_view bytes, std::uint64_t at, Range range) noexcept {
   if (at % 8 != 0 || range.end - at < word_bits) return std::nullopt;
-  std::uint64_t word = 0;
-  std::memcpy(&word, &bytes[at / 8], sizeof word);
-  return word;
+  return first_word(&bytes[at / 8]);
 }
 
 // Returns the number that the lowest bits of `word` are in this field.
@@ -30,14 +34,47 @@ std::int64_t wrapped(const Field& field, std::uint64_t word) noexcept {
   return field.is_signed ? static_cast<std::int64_t>(word) >> unused : static_cast<std::int64_t>(word >> unused);
 }
 
+[[gnu::always_inline]] inline std::uint64_t ones_in_words(const char* bytes, std::uint64_t words) noexcept {
+  std::uint64_t count = 0;
+  for (std::uint64_t i = 0; i < words; ++i) {
+    count += static_cast<unsigned>(__builtin_popcountll(first_word(bytes + i * sizeof count)));
+  }
+  return count;
+}
+
+// The program is built for every x86-64 processor, and the first ones lack this instruction.
+#if defined(__x86_64__)
+[[gnu::target("popcnt")]] std::uint64_t ones_by_instruction(const char* bytes, std::uint64_t words) noexcept {
+  return ones_in_words(bytes, words);
+}
+#endif
+
+std::uint64_t count_in_words(const char* bytes, std::uint64_t words) noexcept {
+#if defined(__x86_64__)
+  if (__builtin_cpu_supports("popcnt")) return ones_by_instruction(bytes, words);
+#endif
+  return ones_in_words(bytes, words);
+}
+
+// Replaces the beginning of `result` by what `function` makes of it and the operand, a word at a time.
+void transform_bytes(std::string& result, std::string_view operand, const auto& function) noexcept {
+  char* const out = result.data();
+  std::size_t at = 0;
+  for (; at + sizeof(std::uint64_t) <= operand.size(); at += sizeof(std::uint64_t)) {
+    const std::uint64_t word = function(first_word(out + at), first_word(&operand[at]));
+    std::memcpy(out + at, &word, sizeof word);
+  }
+  for (; at < operand.size(); ++at) out[at] = static_cast<char>(function(out[at], operand[at]));
+}
+
 }  // namespace
 
 std::uint64_t count_ones(std::string_view bytes, Range range) noexcept {
   std::uint64_t count = 0;
   for (std::uint64_t at = range.begin; at < range.end;) {
-    const std::optional<std::uint64_t> word = word_at(bytes, at, range);
-    count += static_cast<unsigned>(word ? std::popcount(*word) : static_cast<int>(bit_at(bytes, at)));
-    at += word ? word_bits : 1;
+    const std::uint64_t words = at % 8 == 0 ? (range.end - at) / word_bits : 0;
+    count += words > 0 ? count_in_words(&bytes[at / 8], words) : static_cast<unsigned>(bit_at(bytes, at));
+    at += words > 0 ? words * word_bits : 1;
   }
   return count;
 }
@@ -52,17 +89,19 @@ std::optional<std::uint64_t> find(std::string_view bytes, Range range, bool valu
 }
 
 void combine(std::string& result, std::string_view operand, Operation operation) noexcept {
-  const auto apply = [&](auto function) {
-    return std::transform(operand.begin(), operand.end(), result.begin(), result.begin(), function);
-  };
   switch (operation) {
-    case Operation::conjunction: std::fill(apply(std::bit_and<char>()), result.end(), '\0'); break;
-    case Operation::disjunction: apply(std::bit_or<char>()); break;
-    case Operation::exclusive_or: apply(std::bit_xor<char>()); break;
+    case Operation::conjunction:
+      transform_bytes(result, operand, std::bit_and());
+      std::ranges::fill(std::span(result).subspan(operand.size()), '\0');
+      break;
+    case Operation::disjunction: transform_bytes(result, operand, std::bit_or()); break;
+    case Operation::exclusive_or: transform_bytes(result, operand, std::bit_xor()); break;
   }
 }
 
-void invert(std::string& bytes) noexcept { std::ranges::transform(bytes, bytes.begin(), std::bit_not<char>()); }
+void invert(std::string& bytes) noexcept {
+  transform_bytes(bytes, bytes, [](auto word, auto /*same*/) { return ~word; });
+}
 
 std::int64_t Field::read(std::string_view bytes) const noexcept {
   std::uint64_t word = 0;

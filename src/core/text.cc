@@ -121,6 +121,10 @@ std::optional<std::string> decode(std::string_view text, const Digits& digits) {
 bool is_utf8(std::string_view text) noexcept {
   const auto* p = reinterpret_cast<const unsigned char*>(text.data());
   const auto* end = p + text.size();
+  for (std::array<std::uint64_t, 4> block{}; end - p >= std::ptrdiff_t{sizeof block}; p += sizeof block) {
+    std::memcpy(block.data(), p, sizeof block);
+    if (((block[0] | block[1] | block[2] | block[3]) & high_bits) != 0) break;
+  }
   while (p != end) {
     std::uint64_t word = 0;
     if (end - p >= 8 && (std::memcpy(&word, p, 8), (word & high_bits) == 0)) {

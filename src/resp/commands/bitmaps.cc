@@ -37,13 +37,15 @@ void getbit(Call& call) {
 std::optional<std::string> grown_bitmap(Call& call, const Call::Entry& old, std::size_t size) {
   size = std::max(size, old.bytes.size());
   if (!call.fits(size)) return std::nullopt;
-  std::string bytes(old.bytes);
-  bytes.resize(size);
-  return bytes;
+  return grown_copy(old.bytes, size);
 }
 
-void save_bitmap(Call& call, const Call::Entry& old, std::string bytes) {
-  edit_string(call, old, std::move(bytes));
+// It does nothing if the bytes are as they were.
+void save_bitmap(Call& call, const Call::Entry& old, std::string bytes, EditedBytes edited) {
+  const std::size_t count = edited.end - edited.begin;
+  const bool has_grown = bytes.size() != old.bytes.size();
+  if (!has_grown && bytes.compare(edited.begin, count, old.bytes.substr(edited.begin, count)) == 0) return;
+  edit_string(call, old, std::move(bytes), edited);
   call.notify(events::string, "setbit");
 }
 
@@ -54,11 +56,13 @@ void setbit(Call& call) {
   if (value != 0 && value != 1) return call.reply.error("ERR bit is not an integer or out of range");
   const bitmap::Field bit{*offset};
   const auto old = call.entry_of(Shape::string);
-  std::optional<std::string> bytes = old ? grown_bitmap(call, *old, bit.bytes_needed()) : std::nullopt;
-  if (!old || !bytes) return;
+  if (!old) return;
+  if (bit.bytes_needed() <= old->bytes.size() && bit.read(old->bytes) == value) return call.reply.integer(value);
+  std::optional<std::string> bytes = grown_bitmap(call, *old, bit.bytes_needed());
+  if (!bytes) return;
   call.reply.integer(bit.read(*bytes));
   bit.write(*bytes, value);
-  if (*bytes != old->bytes) save_bitmap(call, *old, std::move(*bytes));
+  save_bitmap(call, *old, std::move(*bytes), {bit.offset / 8, bit.bytes_needed()});
 }
 
 // ---- ranges
@@ -229,9 +233,12 @@ std::optional<std::int64_t> perform_field_step(const FieldStep& step, std::strin
 void bitfield(Call& call) {
   std::vector<FieldStep> steps;
   if (const auto error = parse_field_steps(call.arguments, steps)) return call.reply.error(*error);
+  std::size_t written_begin = std::numeric_limits<std::size_t>::max();
   std::size_t written_end = 0;
   for (const FieldStep& step : steps) {
-    if (step.kind != FieldStep::Kind::read) written_end = std::max(written_end, step.field.bytes_needed());
+    if (step.kind == FieldStep::Kind::read) continue;
+    written_begin = std::min(written_begin, step.field.offset / 8);
+    written_end = std::max(written_end, step.field.bytes_needed());
   }
   if (written_end > 0 && !call.writes) return call.reply.error("ERR BITFIELD_RO only supports the GET subcommand");
   const auto old = call.entry_of(Shape::string);
@@ -248,7 +255,7 @@ void bitfield(Call& call) {
     const std::optional<std::int64_t> answer = perform_field_step(step, *bytes);
     answer ? call.reply.integer(*answer) : call.reply.null();
   }
-  if (*bytes != old->bytes) save_bitmap(call, *old, std::move(*bytes));
+  save_bitmap(call, *old, std::move(*bytes), {written_begin, written_end});
 }
 
 constexpr auto bitmap_rows = std::to_array<Command>({

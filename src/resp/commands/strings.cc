@@ -17,6 +17,10 @@
 namespace armazem::resp {
 namespace {
 
+// These are the types that `string_value` gives.
+constexpr std::string_view text_type = "text/plain; charset=utf-8";
+constexpr std::string_view bytes_type = "application/octet-stream";
+
 // ---- reading
 
 void get(Call& call) {
@@ -186,9 +190,11 @@ void getex(Call& call) {
 void append(Call& call) {
   const auto old = call.entry_of(Shape::string);
   if (!old || !call.fits(old->bytes.size() + call.arguments[2].size())) return;
-  std::string bytes = std::string(old->bytes).append(call.arguments[2]);
+  const EditedBytes added{old->bytes.size(), old->bytes.size() + call.arguments[2].size()};
+  std::string bytes = grown_copy(old->bytes, added.end);
+  call.arguments[2].copy(&bytes[added.begin], call.arguments[2].size());
   call.reply.integer(bytes.size());
-  edit_string(call, *old, std::move(bytes));
+  edit_string(call, *old, std::move(bytes), added);
   call.notify(events::string, "append");
 }
 
@@ -203,11 +209,10 @@ void setrange(Call& call) {
   const auto at = static_cast<std::size_t>(*offset);
   const std::size_t size = std::max(old->bytes.size(), at + part.size());
   if (!call.fits(size)) return;
-  std::string bytes(old->bytes);
-  bytes.resize(size);
+  std::string bytes = grown_copy(old->bytes, size);
   bytes.replace(at, part.size(), part);
   call.reply.integer(size);
-  edit_string(call, *old, std::move(bytes));
+  edit_string(call, *old, std::move(bytes), {at, at + part.size()});
   call.notify(events::string, "setrange");
 }
 
@@ -280,13 +285,39 @@ constexpr auto string_rows = std::to_array<Command>({
     {"substr", 4, one_key(needs::read), getrange},
 });
 
+// The old text is whole characters before and after the edit, so only those that the edit touches can be wrong.
+bool is_text_after_edit(const Call::Entry& old, std::string_view bytes, EditedBytes edited) noexcept {
+  if (old.form != ValueForm::text) return is_utf8(bytes);
+  const auto is_within_character = [&old](std::size_t at) {
+    return at < old.bytes.size() && (static_cast<unsigned char>(old.bytes[at]) & 0xC0U) == 0x80U;
+  };
+  std::size_t begin = std::min(edited.begin, old.bytes.size());
+  std::size_t end = edited.end;
+  while (begin > 0 && is_within_character(begin)) --begin;
+  while (is_within_character(end)) ++end;
+  return is_utf8(bytes.substr(begin, end - begin));
+}
+
 }  // namespace
 
-// The form is found anew, because JSON need not be JSON any more.
+std::string grown_copy(std::string_view bytes, std::size_t size) {
+  std::string copy;
+  copy.reserve(std::max(size, bytes.size()));
+  copy.append(bytes).resize(std::max(size, bytes.size()));
+  return copy;
+}
+
 void edit_string(Call& call, const Call::Entry& old, std::string bytes) {
-  Value value = string_value(std::move(bytes));
-  const bool has_own_type =
-      old.live && old.content_type != string_value("").content_type && old.content_type != "application/octet-stream";
+  const EditedBytes all{0, bytes.size()};
+  edit_string(call, old, std::move(bytes), all);
+}
+
+// The form is found anew, because JSON need not be JSON any more.
+void edit_string(Call& call, const Call::Entry& old, std::string bytes, EditedBytes edited) {
+  const bool is_text = is_text_after_edit(old, bytes, edited);
+  Value value{std::move(bytes), std::string(is_text ? text_type : bytes_type),
+              is_text ? ValueForm::text : ValueForm::bytes};
+  const bool has_own_type = old.live && old.content_type != text_type && old.content_type != bytes_type;
   if (has_own_type) value.content_type = old.content_type;
   call.view.put(call.key(0), std::move(value), old.expires_at_ms, Call::Write::edit);
 }

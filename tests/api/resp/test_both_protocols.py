@@ -3,6 +3,7 @@
 import contextlib
 import json
 from pathlib import Path
+from random import Random
 from typing import Any
 from urllib.parse import quote
 
@@ -49,6 +50,21 @@ def test_json_that_redis_has_appended_to_is_text(redis: RespConnection, client: 
     assert redis("APPEND", key, '"') == 8
     assert client.get(key).json()["value"] == '{"a":1}"'
     assert 0 < redis("TTL", key) <= 1000
+
+
+def test_an_edit_that_breaks_or_mends_a_character_changes_the_form(
+    redis: RespConnection, client: Client, key: str, seeded: Random
+) -> None:
+    text = "aé€😀".encode() * 2
+    for _ in range(150):
+        at = seeded.randrange(len(text) + 3)
+        part = seeded.choice([b"x", b"xyz", "é".encode(), "€".encode(), b"\x80", b"\xc3", text[at : at + 2] or b"x"])
+        bit = 8 * at + seeded.randrange(8)
+        edits = [("SETRANGE", at, part), ("APPEND", part), ("SETBIT", bit, 1), ("BITFIELD", "INCRBY", "u4", bit, 1)]
+        name, *arguments = seeded.choice(edits)
+        stored = redis.pipeline([("SET", key, text), (name, key, *arguments), ("GET", key)])[-1]
+        is_text = stored.decode(errors="ignore").encode() == stored
+        assert ("value" in client.request("GET", f"/store/{quote(key)}").json()) == is_text, (name, arguments)
 
 
 def test_a_write_of_http_ends_a_watch_of_redis(redis: RespConnection, client: Client, key: str) -> None:
