@@ -14,7 +14,11 @@ namespace {
 template <class Kind>
 bool put_and_save(Kind collection, Collection&& members) {
   if (collection.problem() != Container::Problem::none) return false;
-  collection.put(std::move(members));
+  if (collection.empty()) {
+    collection.fill(std::move(members));
+  } else {
+    collection.put(std::move(members));
+  }
   collection.save();
   return true;
 }
@@ -67,7 +71,7 @@ Collection all_members(TransactionView& view, std::size_t key) {
   }
   if (shape == Shape::stream) return all_of_stream(Stream(view, key));
   Collection members = Members(view, key, shape).all();
-  if (view.get(key).form == ValueForm::paged) std::ranges::sort(members, {}, &CollectionMember::name);
+  if (view.get(key).form == ValueForm::paged) sort_by_name(members);
   return members;
 }
 

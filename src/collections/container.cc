@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <random>
+#include <ranges>
 #include <string>
 #include <tuple>
 #include <unordered_set>
@@ -150,27 +151,56 @@ CollectionMember Container::named_member(PageEntry entry) const noexcept {
   return {};
 }
 
-// In the order of the tree, each is appended to a page that is at hand, and the pages become full.
-void Container::add_names(const Collection& members) {
-  std::vector<std::pair<std::string, std::string_view>> entries;
+bool Container::fill_tree(Tree empty_tree, Collection entries) {
+  if (!std::ranges::is_sorted(entries, {}, &CollectionMember::name)) sort_by_name(entries);
+  if (std::ranges::adjacent_find(entries, {}, &CollectionMember::name) != entries.end()) return false;
+  constexpr std::size_t entries_at_once = 4'096;
+  std::vector<PageEntry> part;
+  for (const auto& some : entries | std::views::chunk(entries_at_once)) {
+    part.clear();
+    for (const CollectionMember& entry : some) part.push_back({entry.name, entry.value});
+    empty_tree.append(part);
+  }
+  return true;
+}
+
+bool Container::add_names(const Collection& members) {
+  std::size_t key_bytes = 0;
+  for (const CollectionMember& member : members) key_bytes += name_hash_bytes + member.name.size();
+  std::string keys;
+  keys.reserve(key_bytes);  // The entries point into it.
+  Collection entries;
   entries.reserve(members.size());
-  for (const CollectionMember& member : members) entries.emplace_back(key_of(member.name), member.value);
-  std::ranges::sort(entries);
+  for (const CollectionMember& member : members) {
+    const std::size_t begin = keys.size();
+    entries.push_back({std::string_view(keys.append(key_of(member.name))).substr(begin), member.value});
+  }
   const std::size_t work = work_after_paging(members);
-  Tree by_name = names();
-  for (const auto& [key, value] : entries) by_name.put({key, value});
+  const bool has_added = fill_tree(names(), std::move(entries));
   view_->workspace().work = work;
+  return has_added;
+}
+
+void Container::walk_names(Extent extent, const MemberVisitor& visit) {
+  if (!head_) return walk_flat({0, size()}, Direction::forward, visit);
+  std::uint64_t visited = 0;
+  bool goes_on = true;
+  names().walk_from({}, extent, [&](PageEntry entry) {
+    ++visited;
+    goes_on = visit(named_member(entry));
+    return goes_on;
+  });
+  const bool is_complete = goes_on && !view_->workspace().is_void();
+  if (is_complete && visited != size()) view_->workspace().note(Obstacle::damaged);
 }
 
 Collection Container::all_names() {
   if (!head_) return flat_;
   Collection members;
-  names().walk_from({}, Extent::whole, [this, &members](PageEntry entry) {
-    members.push_back(named_member(entry));
+  walk_names(Extent::whole, [&members](CollectionMember member) {
+    members.push_back(member);
     return true;
   });
-  const bool is_complete = !view_->workspace().is_void();
-  if (is_complete && members.size() != size()) view_->workspace().note(Obstacle::damaged);
   return members;
 }
 

@@ -47,6 +47,8 @@ class Container {
   [[nodiscard]] Problem problem() const noexcept { return problem_; }
   [[nodiscard]] std::uint64_t size() const noexcept { return head_ ? head_->count() : flat_.size(); }
   [[nodiscard]] bool empty() const noexcept { return size() == 0; }
+  // Visits the members of a hash, set or sorted set, in no particular order.
+  void walk_names(Extent extent, const MemberVisitor& visit);
 
  protected:
   // It chooses a member of a paged collection by a random number. It finds none if a page is missing.
@@ -77,7 +79,10 @@ class Container {
   [[nodiscard]] Tree names() noexcept { return tree(0, Tree::Order::by_key); }
   [[nodiscard]] std::string key_of(std::string_view name) const;
   [[nodiscard]] CollectionMember named_member(PageEntry entry) const noexcept;
-  void add_names(const Collection& members);
+  // The tree must be empty. Returns false, and adds nothing, if a name is there twice.
+  bool add_names(const Collection& members);
+  // Appends entries in the order of their keys, and returns false instead if two keys are equal.
+  static bool fill_tree(Tree empty_tree, Collection entries);
 
   // These two are for a hash, set or sorted set. A flat one is one page.
   [[nodiscard]] MemberPage scan_names(std::uint64_t cursor, std::size_t count);

@@ -1,5 +1,6 @@
 #include "collections/members.h"
 
+#include <tuple>
 #include <utility>
 
 #include "collections/name_hash.h"
@@ -73,6 +74,14 @@ std::size_t Members::put(Collection members) {
   // As in Redis, setting a field counts as a change even if its value stays the same.
   changed_ = changed_ || added > 0 || (has_any && shape() == Shape::hash);
   return added;
+}
+
+void Members::fill(Collection members) {
+  if (is_too_many_for_flat(members.size())) {
+    std::ignore = begin_pages();
+    if (add_names(members)) return;
+  }
+  put(std::move(members));
 }
 
 std::size_t Members::erase(std::span<const std::string_view> erased_names) {

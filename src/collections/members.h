@@ -32,6 +32,8 @@ class Members : public Container {
 
   // Adds or replaces. Of equal names, the last one counts. Returns how many are new.
   std::size_t put(Collection members);
+  // Does the same for an empty collection, and builds the pages of a large one at once.
+  void fill(Collection members);
   // Returns how many there were. The names must not point into the collection.
   std::size_t erase(std::span<const std::string_view> erased_names);
   void save();

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 #include <bit>
+#include <cstring>
+#include <ranges>
 
 namespace armazem {
 namespace {
@@ -12,9 +14,13 @@ constexpr std::size_t added_bytes = 2;
 
 // A short text is filled up with zeros.
 std::uint64_t first_word_of(std::string_view bytes) noexcept {
-  std::array<char, sip_word_bytes> word{};
-  bytes.copy(word.data(), word.size());
-  return std::bit_cast<std::uint64_t>(word);
+  std::uint64_t word = 0;
+  if (bytes.size() >= sip_word_bytes) {
+    std::memcpy(&word, bytes.data(), sip_word_bytes);
+    return word;
+  }
+  for (const char byte : bytes | std::views::reverse) word = word << 8U | static_cast<unsigned char>(byte);
+  return word;
 }
 
 class SipState {

@@ -4,6 +4,7 @@
 #include <cmath>
 #include <limits>
 #include <string>
+#include <tuple>
 #include <unordered_set>
 
 namespace armazem {
@@ -132,6 +133,14 @@ void SortedSet::put(const Collection& members) {
   for (const CollectionMember& member : members) put(member.name, score(member.name), score_in(member.value));
 }
 
+void SortedSet::fill(const Collection& members) {
+  if (is_too_many_for_flat(members.size())) {
+    std::ignore = begin_pages();
+    if (fill_trees(members)) return;
+  }
+  put(members);
+}
+
 bool SortedSet::erase(std::string_view name) {
   if (has_too_many_flat_members()) move_to_pages();
   const std::optional<double> old = score(name);
@@ -169,13 +178,27 @@ void SortedSet::save() {
 // A flat record that came through HTTP may have a name twice. Its lowest score counts, as it did for `score`.
 void SortedSet::move_to_pages() {
   Collection flat = begin_pages();
-  const std::size_t work = work_after_paging(flat);
   std::unordered_set<std::string_view, TextHash> seen;
   std::erase_if(flat, [&seen](const CollectionMember& member) { return !seen.insert(member.name).second; });
-  add_names(flat);
-  Tree by_rank = ranks();
-  for (const CollectionMember& member : flat) by_rank.put({ranked_key(member.value, member.name), {}});
+  fill_trees(flat);
+}
+
+bool SortedSet::fill_trees(const Collection& members) {
+  const std::size_t work = work_after_paging(members);
+  if (!add_names(members)) return false;
+  std::size_t key_bytes = 0;
+  for (const CollectionMember& member : members) key_bytes += member.value.size() + member.name.size();
+  std::string keys;
+  keys.reserve(key_bytes);  // The entries point into it.
+  Collection entries;
+  entries.reserve(members.size());
+  for (const CollectionMember& member : members) {
+    const std::size_t begin = keys.size();
+    entries.push_back({std::string_view(keys.append(member.value).append(member.name)).substr(begin)});
+  }
+  fill_tree(ranks(), std::move(entries));
   view_->workspace().work = work;
+  return true;
 }
 
 }  // namespace armazem

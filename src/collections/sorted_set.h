@@ -45,6 +45,8 @@ class SortedSet : public Container {
   void put(std::string_view name, std::optional<double> old, double score);
   // Adds or replaces. Of equal names, the last one counts.
   void put(const Collection& members);
+  // Does the same for an empty set, and builds the pages of a large one at once.
+  void fill(const Collection& members);
   // Returns whether it was there.
   bool erase(std::string_view name);
   void erase(RankRange range);
@@ -56,6 +58,8 @@ class SortedSet : public Container {
   // Both trees must agree, unless one of them has ignored a change.
   void expect(bool agreement) const noexcept;
   void move_to_pages();
+  // Both trees must be empty. Returns false, and adds nothing, if a name is there twice.
+  bool fill_trees(const Collection& members);
 
   std::forward_list<ScoreBytes> new_flat_scores_;
 };

@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -71,6 +72,8 @@ class Tree {
   [[nodiscard]] std::optional<std::string_view> find(std::string_view key);
   // Returns whether the key is new.
   bool put(PageEntry entry);
+  // Does the same as `put` for entries that ascend and follow all others, but searches only once for each leaf.
+  void append(std::span<const PageEntry> entries);
   // Returns whether it was there.
   bool erase(std::string_view key);
   // Visits the entries that are not less than `key`.
@@ -129,7 +132,7 @@ class Tree {
   PageSlot& add_page(std::string bytes);
   [[nodiscard]] PageChild child_of(const PageSlot& slot) const noexcept;
   [[nodiscard]] static End end_at(const Path& path) noexcept;
-  void add_to_counts(const Path& path, int difference);
+  void add_to_counts(const Path& path, std::int64_t difference);
   [[nodiscard]] std::size_t flat_bytes_of(PageEntry entry) const noexcept;
   void subtract_entries(const PageView& leaf, RankRange range) noexcept;
   void subtract_child(const PageView& parent, std::size_t index, bool is_whole_range);

@@ -62,6 +62,32 @@ bool Tree::put(PageEntry entry) {
   return is_new;
 }
 
+// `put` begins each leaf, and the following entries fill it.
+void Tree::append(std::span<const PageEntry> entries) {
+  while (!entries.empty()) {
+    Path path;
+    put(entries.front());
+    if (workspace_.obstacle() != Obstacle::none || !descend_to_key(entries.front().key, path)) return;
+    entries = entries.subspan(1);
+    PageSlot& leaf = *path.back().page;
+    std::size_t count = 0;
+    std::size_t growth = 0;
+    for (; count < entries.size() && leaf.bytes.size() + growth + stored_bytes(entries[count]) <= page_bytes_;
+         ++count) {
+      growth += stored_bytes(entries[count]);
+    }
+    if (count == 0) continue;
+    add_to_counts(path, static_cast<std::int64_t>(count));
+    std::string& bytes = workspace_.edit(leaf, growth);
+    bytes.reserve(bytes.size() + growth);
+    for (const PageEntry& entry : entries.first(count)) {
+      root_.flat_bytes += flat_bytes_of(entry);
+      insert_entry(bytes, PageView(bytes).size(), entry);
+    }
+    entries = entries.subspan(count);
+  }
+}
+
 void Tree::insert(std::uint64_t rank, std::string_view value) {
   Path path;
   if (descend_to_rank(rank, path) || root_.page == 0) insert_at(path, {{}, value});
@@ -91,7 +117,7 @@ Tree::End Tree::end_at(const Path& path) noexcept {
   return std::ranges::all_of(path, [](const Step& step) { return step.index == 0; }) ? End::front : End::none;
 }
 
-void Tree::add_to_counts(const Path& path, int difference) {
+void Tree::add_to_counts(const Path& path, std::int64_t difference) {
   const auto added = static_cast<std::uint64_t>(difference);
   root_.count += added;
   for (std::size_t depth = 0; has_ranks() && depth + 1 < path.size(); ++depth) {

@@ -91,19 +91,25 @@ std::size_t flat_size_of(const CollectionMember& member, Shape shape) noexcept {
   return size_with_length(member.name) + (has_values(shape) ? size_with_length(member.value) : member.value.size());
 }
 
-// Each write of a small paged hash sorts its names. Those are short, so their first eight bytes, as a number, decide
+// Each write of a small paged hash sorts its names. The eight bytes after their common beginning, as a number, decide
 // most comparisons without a call of memcmp. It copies the vector, so huge collections are better sorted in place.
 void sort_by_name(Collection& members) {
   struct Keyed {
     std::uint64_t prefix;
     const CollectionMember* member;
   };
+  std::string_view common = members.empty() ? "" : members.front().name;
+  for (const CollectionMember& member : members) {
+    if (common.empty()) break;
+    common = {common.begin(), std::ranges::mismatch(common, member.name).in1};
+  }
   std::vector<Keyed> order;
   order.reserve(members.size());
   for (const CollectionMember& member : members) {
     std::uint64_t prefix = 0;
-    for (std::size_t i = 0; i < std::min(member.name.size(), sizeof prefix); ++i) {
-      prefix |= std::uint64_t{static_cast<unsigned char>(member.name[i])} << (56 - 8 * i);
+    const std::string_view rest = member.name.substr(common.size());
+    for (std::size_t i = 0; i < std::min(rest.size(), sizeof prefix); ++i) {
+      prefix |= std::uint64_t{static_cast<unsigned char>(rest[i])} << (56 - 8 * i);
     }
     order.push_back({prefix, &member});
   }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <optional>
 
 #include "core/byte_codec.h"
 
@@ -39,37 +40,51 @@ std::size_t length_bytes(std::size_t length) noexcept {
   return bytes;
 }
 
-bool has_well_formed_entries(const PageView& page, std::string_view entries) noexcept {
+// Returns the first eight bytes of a key as a number, filled up with zeros. Keys with different numbers have their order.
+std::uint64_t leading_number(std::string_view key, const char* page_end) noexcept {
+  std::uint64_t word = 0;
+  if (page_end - key.begin() < std::ptrdiff_t{sizeof word}) {
+    key.copy(reinterpret_cast<char*>(&word), sizeof word);
+    return std::byteswap(word);
+  }
+  std::memcpy(&word, key.begin(), sizeof word);
+  if (key.size() < sizeof word) word &= (std::uint64_t{1} << (8 * key.size())) - 1;
+  return std::byteswap(word);
+}
+
+// Returns nullopt if the key does not fit into the entry.
+std::optional<std::string_view> checked_key(std::string_view entry) noexcept {
+  ByteReader in(entry);
+  const std::string_view key = in.text(entry.size());
+  return in.ok() ? std::optional(key) : std::nullopt;
+}
+
+// Each transaction checks the pages that it loads, so this takes one pass and rarely calls memcmp.
+[[gnu::flatten]] bool has_well_formed_entries(const PageView& page, std::string_view entries) noexcept {
   if (page.offset(page.size()) != entries.size()) return false;
+  const bool is_leaf = page.is_leaf();
+  const std::size_t first_ordered = is_leaf ? 0 : 1;
+  std::string_view last;
+  std::uint64_t last_number = 0;
   std::size_t begin = 0;
   for (std::size_t i = 0; i < page.size(); ++i) {
     const std::size_t end = page.offset(i + 1);
     if (end <= begin || end > entries.size()) return false;
-    std::size_t key_end = 1 + static_cast<unsigned char>(entries[begin]);
-    if (key_end > short_length_end) {
-      ByteReader in(entries.substr(begin, end - begin));
-      in.text(end - begin);
-      if (!in.ok()) return false;
-      key_end = end - begin - in.rest().size();
-    }
-    if (begin + key_end > end) return false;
-    if (!page.is_leaf() && (end - begin - key_end != sizeof(PageChild) || page.child(i).count > child_count_max)) {
+    const std::string_view entry(entries.begin() + begin, entries.begin() + end);
+    const std::optional<std::string_view> key = checked_key(entry);
+    if (!key) return false;
+    if (!is_leaf && (entry.end() - key->end() != sizeof(PageChild) || page.child(i).count > child_count_max)) {
       return false;
     }
+    const std::uint64_t number = leading_number(*key, entries.end());
+    if (i > first_ordered) {
+      const bool is_by_position = last.empty();
+      const bool follows = is_by_position ? key->empty() : number != last_number ? number > last_number : *key > last;
+      if (!follows) return false;
+    }
+    last = *key;
+    last_number = number;
     begin = end;
-  }
-  return true;
-}
-
-bool has_ordered_keys(const PageView& page) noexcept {
-  const std::size_t first = page.is_leaf() ? 0 : 1;
-  if (first == page.size()) return true;
-  std::string_view last = page.entry(first).key;
-  const bool is_by_position = last.empty();
-  for (std::size_t i = first + 1; i < page.size(); ++i) {
-    const std::string_view key = page.entry(i).key;
-    if (is_by_position ? !key.empty() : key <= last) return false;
-    last = key;
   }
   return true;
 }
@@ -134,8 +149,7 @@ bool is_well_formed_page(std::string_view bytes) noexcept {
   const std::size_t entries_at = PageView::header_bytes + size * PageView::end_bytes;
   if (size == 0 || entries_at > bytes.size()) return false;
   const PageView page(bytes);
-  return page.level() <= page_level_max && has_well_formed_entries(page, bytes.substr(entries_at)) &&
-         has_ordered_keys(page);
+  return page.level() <= page_level_max && has_well_formed_entries(page, bytes.substr(entries_at));
 }
 
 std::string empty_page(unsigned level) {

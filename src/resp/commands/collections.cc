@@ -136,13 +136,7 @@ void store_result(Call& call, Shape shape, Collection members) {
   const std::size_t count = members.size();
   if (!call.affords(count * row_of(shape).trees)) return;
   const bool replaces = call.entry().live;
-  if (shape == Shape::set) {
-    Members result(call.view, call.key(0), shape, Container::Start::empty);
-    result.put(std::move(members));
-    result.save();
-  } else if (!add_members(call.view, call.key(0), shape, std::move(members), Container::Start::empty)) {
-    return;
-  }
+  if (!add_members(call.view, call.key(0), shape, std::move(members), Container::Start::empty)) return;
   if (count > 0) call.notify(shape == Shape::set ? events::set : events::sorted_set, in_lower_case(call.arguments[0]));
   if (count == 0 && replaces) call.notify(events::generic, "del");
   call.reply.integer(count);

@@ -2,9 +2,9 @@
 // are all 1. Only one source is open at a time, so memory does not grow with their number.
 #include <algorithm>
 #include <array>
+#include <boost/unordered/unordered_flat_map.hpp>
 #include <cmath>
 #include <optional>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -24,6 +24,8 @@ enum class Aggregate : std::uint8_t { sum, min, max };
 
 constexpr std::size_t gathered_member_work = 128;  // It is hashed or sorted.
 constexpr std::size_t hashed_bytes_per_work = 2;
+// Searching a source for one name costs about as much as visiting this many of its members.
+constexpr std::size_t visits_per_search = 4;
 
 struct Scored {
   std::string_view name;
@@ -50,15 +52,12 @@ class Operand {
     if (sorted_) return sorted_->score(name);
     return set_ && set_->find(name) ? std::optional(1.0) : std::nullopt;
   }
-  [[nodiscard]] std::vector<Scored> all() {
-    std::vector<Scored> found;
-    if (set_) {
-      for (const CollectionMember& member : set_->all()) found.push_back({member.name, 1});
-    } else if (sorted_) {
-      for (const CollectionMember& member : sorted_->read({0, size()}))
-        found.push_back({member.name, score_in(member.value)});
-    }
-    return found;
+  // The walk ends when `visit` returns false.
+  void walk(Extent extent, const auto& visit) {
+    if (set_) set_->walk_names(extent, [&visit](CollectionMember member) { return visit(Scored{member.name, 1}); });
+    if (!sorted_) return;
+    sorted_->walk_names(
+        extent, [&visit](CollectionMember member) { return visit(Scored{member.name, score_in(member.value)}); });
   }
 
  private:
@@ -96,14 +95,11 @@ class Combiner {
   // As Redis, it begins with the smallest source. That decides how sums are rounded.
   void answer() {
     if (how_ != Combination::difference) std::ranges::stable_sort(sources_, {}, &Source::size);
-    for (const Source& source : sources_) {
-      Operand operand;
-      if (!operand.open(call_, source.key, shape_)) return;
-      const bool adds = how_ == Combination::set_union || &source == &sources_.front();
-      if (adds ? !add(operand, source.weight) : !filter(operand, source.weight)) return;
-    }
-    if (product_ != Product::count) return shape_ == Shape::set ? answer_set() : answer_sorted_set();
-    call_.reply.integer(limit_ == 0 ? result_.size() : std::min<std::uint64_t>(result_.size(), limit_));
+    if (limit_ != 0) return answer_limited_count();
+    if (!combine(sources_.front().size)) return;
+    index_of_ = Index();
+    if (product_ == Product::count) return call_.reply.integer(result_.size());
+    shape_ == Shape::set ? answer_set() : answer_sorted_set();
   }
 
  private:
@@ -150,55 +146,117 @@ class Combiner {
     return aggregate_ == Aggregate::min ? std::min(so_far, score) : std::max(so_far, score);
   }
 
-  bool add(Operand& operand, double weight) {
-    if (!call_.affords(operand.size(), gathered_member_work)) return false;
-    for (const Scored& member : operand.all()) {
-      if (!call_.spend(member.name.size() / hashed_bytes_per_work)) return false;
-      const double score = number_or_zero(member.score * weight);
-      if (how_ == Combination::set_union) {
-        const auto [found, is_new] = index_of_.try_emplace(member.name, result_.size());
-        if (!is_new) {
-          result_[found->second].score = aggregated(result_[found->second].score, score);
-          continue;
-        }
+  // It takes only this many members of the first source.
+  bool combine(std::uint64_t first_members) {
+    result_.clear();
+    for (const Source& source : sources_) {
+      Operand operand;
+      if (!operand.open(call_, source.key, shape_)) return false;
+      const bool is_first = &source == &sources_.front();
+      const bool adds = is_first || how_ == Combination::set_union;
+      if (adds ? !add(operand, source.weight, is_first ? first_members : source.size)
+               : !filter(operand, source.weight)) {
+        return false;
       }
-      result_.push_back({member.name, score});
     }
     return true;
   }
 
+  // Each try takes more members of the first source, so all tries together cost little more than the last.
+  void answer_limited_count() {
+    constexpr std::uint64_t growth = 8;
+    const std::uint64_t all = sources_.front().size;
+    for (std::uint64_t taken = std::min(all, 3 * std::min(all, limit_));; taken = std::min(all, taken * growth)) {
+      if (!combine(taken)) return;
+      if (result_.size() >= limit_ || taken == all || call_.view.workspace().is_void()) break;
+    }
+    call_.reply.integer(std::min<std::uint64_t>(result_.size(), limit_));
+  }
+
+  bool add(Operand& operand, double weight, std::uint64_t count) {
+    if (!call_.affords(count, gathered_member_work)) return false;
+    if (how_ == Combination::set_union && !call_.view.workspace().is_void()) index_of_.reserve(count);
+    operand.walk(count < operand.size() ? Extent::may_stop_early : Extent::whole, [&](Scored member) {
+      if (count-- == 0 || !call_.spend(member.name.size() / hashed_bytes_per_work)) return false;
+      member.score = number_or_zero(member.score * weight);
+      if (how_ == Combination::set_union) {
+        const auto [found, is_new] = index_of_.try_emplace(member.name, result_.size());
+        if (!is_new) {
+          result_[found->second].score = aggregated(result_[found->second].score, member.score);
+          return true;
+        }
+      }
+      result_.push_back(member);
+      return true;
+    });
+    return call_.spend();
+  }
+
   bool filter(Operand& operand, double weight) {
     if (operand.size() == 0 && how_ == Combination::difference) return true;
+    std::vector<bool> is_found(result_.size());
+    const auto note_found = [&](std::size_t index, double score) {
+      if (!is_found[index]) result_[index].score = aggregated(result_[index].score, score * weight);
+      is_found[index] = true;
+    };
+    const auto spend_on = [this](std::string_view name) {
+      return call_.spend(gathered_member_work + name.size() / hashed_bytes_per_work);
+    };
+    if (operand.size() <= result_.size() * visits_per_search && index_result()) {
+      operand.walk(Extent::whole, [&](Scored member) {
+        if (const auto found = index_of_.find(member.name); found != index_of_.end()) {
+          note_found(found->second, member.score);
+        }
+        return spend_on(member.name);
+      });
+    } else {
+      for (std::size_t i = 0; i < result_.size() && spend_on(result_[i].name); ++i) {
+        if (const std::optional<double> score = operand.score(result_[i].name)) note_found(i, *score);
+      }
+    }
     std::size_t kept = 0;
-    for (Scored member : result_) {
-      if (!call_.spend(gathered_member_work + member.name.size() / hashed_bytes_per_work)) return false;
-      const std::optional<double> score = operand.score(member.name);
-      if (score) member.score = aggregated(member.score, *score * weight);
-      if (score.has_value() == (how_ == Combination::intersection)) result_[kept++] = member;
+    for (std::size_t i = 0; i < result_.size(); ++i) {
+      if (is_found[i] == (how_ == Combination::intersection)) result_[kept++] = result_[i];
     }
     result_.resize(kept);
+    return call_.spend();
+  }
+
+  // Returns false if a name is there twice, as it can be in a flat sorted set that came through HTTP.
+  bool index_result() {
+    index_of_.clear();
+    index_of_.reserve(result_.size());
+    for (std::size_t i = 0; i < result_.size(); ++i) {
+      const std::string_view name = result_[i].name;
+      if (!call_.spend(name.size() / hashed_bytes_per_work) || !index_of_.try_emplace(name, i).second) return false;
+    }
     return true;
   }
 
   void answer_set() {
     Collection members;
-    for (const Scored& member : result_) members.push_back({member.name});
+    members.reserve(result_.size());
+    for (const Scored& member : std::exchange(result_, {})) members.push_back({member.name});
     if (product_ == Product::stored) return store_result(call_, shape_, std::move(members));
-    std::ranges::sort(members, {}, &CollectionMember::name);
+    sort_by_name(members);
     sort_if_few_integers(members);
     call_.reply.set(members.size());
     reply_names(call_, members);
   }
 
   void answer_sorted_set() {
+    std::ranges::sort(result_, [](const Scored& a, const Scored& b) {
+      return a.score != b.score ? a.score < b.score : a.name < b.name;
+    });
     std::vector<ScoreBytes> scores;
     scores.reserve(result_.size());  // The members point into it.
     Collection members;
+    members.reserve(result_.size());
     for (const Scored& member : result_) {
       const ScoreBytes& score = scores.emplace_back(score_bytes(member.score));
       members.push_back({member.name, {score.data(), score.size()}});
     }
-    std::ranges::sort(members, is_before_by_score);
+    result_ = std::vector<Scored>();
     if (product_ == Product::stored) return store_result(call_, shape_, std::move(members));
     if (with_scores_) return reply_with_values(call_, members, shape_, call_.reply.is_resp3());
     call_.reply.array(members.size());
@@ -214,7 +272,8 @@ class Combiner {
   std::uint64_t limit_ = 0;
   std::vector<Source> sources_;
   std::vector<Scored> result_;
-  std::unordered_map<std::string_view, std::size_t, TextHash> index_of_;  // Only a union needs it.
+  using Index = boost::unordered_flat_map<std::string_view, std::size_t, TextHash>;
+  Index index_of_;  // It finds names in the result.
 };
 
 // ---- sets

@@ -5,6 +5,7 @@
 
 #include "collections/any_shape.h"
 #include "collections/member_walk.h"
+#include "collections/members.h"
 #include "core/counter_text.h"
 #include "core/redis_names.h"
 #include "resp/commands/call.h"
@@ -119,7 +120,9 @@ void copy_pages(Call& call) {
   const std::optional<std::uint64_t> count = count_of_page_entries(source.bytes);
   if (!count) return call.view.workspace().note(Obstacle::damaged);
   if (!call.affords(*count)) return;
-  Collection members = all_members(call.view, call.key(0));
+  // The order of names does not matter here.
+  Collection members =
+      is_ordered_by_name(shape) ? Members(call.view, call.key(0), shape).all() : all_members(call.view, call.key(0));
   if (!call.spend() || !add_members(call.view, call.key(1), shape, std::move(members), Container::Start::empty)) return;
   if (call.entry(1).live) call.view.set_expiry(call.key(1), source.expires_at_ms);
 }

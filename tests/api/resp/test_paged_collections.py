@@ -2,6 +2,7 @@
 
 import itertools
 from collections.abc import Iterable
+from random import Random
 from typing import Any
 
 import pytest
@@ -150,3 +151,28 @@ def test_a_refusal_names_the_limit_and_the_remedy(
         redis(*adding(kind, "large", [b"%02d" % number + b"x" * 1_000_000]))
     assert_error(redis(command[0], "large", *command[1:]), "ERR", "bytes", instead)
     assert redis(COUNTING[kind], "large") == 10
+
+
+@pytest.mark.parametrize("sizes", [(600, 700), (40, 2000), (2000, 40), (129, 129)], ids=str)
+def test_combinations_of_any_sizes(redis: RespConnection, key: str, seeded: Random, sizes: tuple[int, int]) -> None:
+    """A source is walked or searched, by its size. Some names fill a page, and some begin alike."""
+    pool = [b"%b%d" % (b"n" * seeded.choices([0, 9, 3000], [50, 50, 1])[0], number) for number in range(2500)]
+    first, second = ({name: seeded.randrange(9) for name in seeded.sample(pool, size)} for size in sizes)
+    sets, scored, target = (f"{key}:s1", f"{key}:s2"), (f"{key}:z1", f"{key}:z2"), f"{key}:target"
+    for members, set_key, scored_key in zip((first, second), sets, scored, strict=True):
+        redis("SADD", set_key, *members)
+        redis("ZADD", scored_key, *(word for name, score in members.items() for word in (score, name)))
+    results = {"INTER": first.keys() & second.keys(), "UNION": first.keys() | second.keys()}
+    for how, wanted in (results | {"DIFF": first.keys() - second.keys()}).items():
+        assert sorted(redis(f"S{how}", *sets)) == sorted(wanted)
+        assert redis(f"S{how}STORE", target, *sets) == len(wanted)
+        assert redis("SMISMEMBER", target, *pool) == [name in wanted for name in pool]
+        scores = {name: first.get(name, 0) + second.get(name, 0) for name in wanted}
+        ranked = sorted(wanted, key=lambda name: (scores[name], name))  # noqa: B023
+        assert redis(f"Z{how}STORE", target, 2, *scored) == len(wanted)
+        assert redis("ZRANGE", target, 0, -1) == ranked
+        assert redis.pipeline([("ZRANK", target, name) for name in ranked]) == list(range(len(ranked)))
+    for limit in (1, 5, len(results["INTER"]), 2500, 2**63 - 1):
+        count = min(limit, len(results["INTER"]))
+        assert redis("SINTERCARD", 2, *sets, "LIMIT", limit) == count
+        assert redis("ZINTERCARD", 2, scored[0], sets[1], "LIMIT", limit) == count
