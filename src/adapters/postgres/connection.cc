@@ -427,6 +427,11 @@ Task<Result<void>> PgConnection::check_whole(bool created, Deadline deadline) {
   send(sql::find_missing_parts);
   const PgReply found = co_await finish(deadline);
   if (found.failure) co_return fail(found.failure->error("checking the schema"));
+  if (found.results.front().boolean(0, 2)) {
+    co_return fail(ErrorCode::precondition,
+                   "the sequence armazem_positions is cached, so watches would miss changes. Run ALTER SEQUENCE "
+                   "armazem_positions CACHE 1");
+  }
   const std::string tables(found.results.front().bytes(0, 0));
   const bool lacks_index = created && found.results.front().boolean(0, 1);
   if (tables.empty() && !lacks_index) co_return Result<void>();

@@ -306,7 +306,7 @@ class PgExamination {
     const auto limit = std::clamp<std::int64_t>(timeout_.count() / 2, 1, std::numeric_limits<std::int32_t>::max());
     const auto rows = probe.rows("SET LOCAL lock_timeout = " + std::to_string(limit) + "; " + sql::read_schema.text, 2);
     if (!rows) return fail(rows.error());
-    const auto parts = probe.row(sql::find_missing_parts.text, 2);
+    const auto parts = probe.row(sql::find_missing_parts.text, 3);
     if (!parts) return fail(parts.error());
     const auto number = [&](std::size_t column) { return parse_digits<std::uint64_t>(rows->front()[column]); };
     const std::uint64_t version = rows->empty() ? 0 : number(0).value_or(0);
@@ -318,6 +318,9 @@ class PgExamination {
     } else if (!(*parts)[0].empty() || (is_current && ((*parts)[1] == "t" || !has_all_tables))) {
       findings_.problem("schema", "a table, a primary key or an index is missing, as after a restore that broke off",
                         "Restore a complete dump");
+    } else if ((*parts)[2] == "t") {
+      findings_.problem("schema", "the sequence armazem_positions is cached, so watches would miss changes",
+                        "Run ALTER SEQUENCE armazem_positions CACHE 1");
     } else if (!rows->empty() && version == 0) {
       findings_.problem("schema", "the row 'schema' of armazem_meta is damaged", "Restore a complete dump");
     } else if (!is_current) {

@@ -74,9 +74,11 @@ SQL(read_schema,
     "ON c.name = 'schema_compatible' WHERE s.name = 'schema'");
 
 // A restore that broke off leaves tables without their keys. Then two writers can both create the same record.
+// The last column tells whether sessions cache positions, which would reorder the change log.
 // Not on CockroachDB, where every table has a primary key.
 SQL(find_missing_parts,
-    "SELECT COALESCE(string_agg(c.relname, ', ' ORDER BY c.relname), ''), to_regclass('armazem_records_purge') IS NULL "
+    "SELECT COALESCE(string_agg(c.relname, ', ' ORDER BY c.relname), ''), to_regclass('armazem_records_purge') IS NULL, "
+    "EXISTS (SELECT FROM pg_sequence WHERE seqrelid = to_regclass('armazem_positions') AND seqcache <> 1) "
     "FROM pg_class AS c "
     "WHERE c.oid IN (to_regclass('armazem_meta'), to_regclass('armazem_records'), to_regclass('armazem_changes')) "
     "AND NOT EXISTS (SELECT FROM pg_index AS i WHERE i.indrelid = c.oid AND i.indisprimary AND i.indisvalid)");

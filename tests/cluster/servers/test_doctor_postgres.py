@@ -159,6 +159,7 @@ def test_a_setting(migrated: Database, configure: Configure, name: str, value: s
         ("UPDATE armazem_meta SET number = 1 WHERE name LIKE 'schema%'", "warning store schema", "armazem migrate"),
         ("ALTER TABLE armazem_records DROP CONSTRAINT armazem_records_pkey", "problem store schema", "Restore"),
         ("DROP INDEX armazem_records_purge", "problem store schema", "Restore"),
+        ("ALTER SEQUENCE armazem_positions CACHE 100", "problem store schema", "CACHE 1"),
         ("DROP TABLE armazem_changes", "problem store schema", "Restore"),
         ("ALTER TABLE armazem_records SET UNLOGGED", "problem store fsync", "armazem_records"),
     ],

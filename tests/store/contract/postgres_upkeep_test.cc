@@ -31,6 +31,10 @@ TEST_F(PostgresUpkeepTest, ATableWithoutItsIndexIsRefused) {
   expect_refusal("DROP INDEX armazem_records_purge", "armazem_records_purge is missing");
 }
 
+TEST_F(PostgresUpkeepTest, ACachedSequenceIsRefused) {
+  expect_refusal("ALTER SEQUENCE armazem_positions CACHE 100", "armazem_positions is cached");
+}
+
 TEST_F(PostgresUpkeepTest, AUserWhoMayNotWriteIsNotReady) {
   value_of(apply(*open(), {put("k", "v", 1)}));
   SqlSession session = schema_->session();
