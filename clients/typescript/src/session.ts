@@ -138,6 +138,10 @@ function throwFailure(result: Result | undefined, { response }: Answer): void {
 }
 
 function pathOf(key: string): string {
+  if (key === '') {  // The server would take the path for /store.
+    const problem = { type: `${urn}key-invalid`, title: 'The key is not acceptable', detail: 'the key is empty' };
+    throw errorOf(400, { ...problem, status: 400, retryable: false }, new Headers());
+  }
   if (key === '.' || key === '..') throw new TypeError(`fetch cannot send the key "${key}".`);  // it shortens the path
   return `/store/${encodeURIComponent(key)}`;
 }

@@ -46,6 +46,7 @@ test('any key works', async () => {
   for await (const key of store.keys(prefix)) listed.push(key);
   assert.deepEqual(listed.sort(), keys.sort());
   await assert.rejects(store.get('..'), TypeError);
+  await assert.rejects(store.put('', { key: 'other', value: 1 }), /the key is empty/);
 });
 
 test('absent keys, delete, and time to live', async () => {

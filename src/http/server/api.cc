@@ -15,13 +15,12 @@ namespace {
 // Bodies that mean nothing are read and dropped up to this size.
 constexpr std::size_t ignored_body_bytes_max = std::size_t{1} << 20;
 
-// /store/?prefix=a is a list. Without such a query, a variable that should hold the key was probably empty.
-bool is_list_with_slash(const Request& request) noexcept {
-  return !request.query.empty() && request.path == row_of(Route::store_key).below &&
-         request.head.method != Method::put && !request.query.starts_with("raw");
+// /store/ is /store. Only `?raw` shows that the client asks for one value, whose key is empty.
+bool is_store_with_slash(const Request& request) noexcept {
+  return request.path == row_of(Route::store_key).below && !request.query.starts_with("raw");
 }
 
-// A person has opened /store/. Programs still learn that their key is empty, even Java's, which accept text/html.
+// A person has opened /store/. Programs get the list, even Java's, which accept text/html.
 bool is_visit_of_store(const Request& request) noexcept {
   return request.head.target == row_of(Route::store_key).below && request.head.method == Method::get &&
          request.head.header(Header::accept).value_or("").starts_with("text/html,application/xhtml+xml");
@@ -69,7 +68,7 @@ std::optional<Problem> Router::admit(Request& request) const {
   const auto mark = target.find('?');
   request.path = target.substr(0, mark);
   request.query = mark == target.npos ? std::string_view() : target.substr(mark + 1);
-  request.route = is_list_with_slash(request) ? Route::store : route_of(request.path);
+  request.route = is_store_with_slash(request) ? Route::store : route_of(request.path);
   if (is_visit_of_store(request)) request.route = Route::console;
   if (!answers(served, row_of(request.route).part)) request.route = Route::other;
   const RouteRow& row = row_of(request.route);

@@ -49,7 +49,7 @@ TEST_F(RouterTest, TargetsAndRoutes) {
   EXPECT_EQ(route("/store"), Route::store);
   EXPECT_EQ(route("/store?x"), Route::store);
   EXPECT_EQ(route("/store/k"), Route::store_key);
-  EXPECT_EQ(route("/store/"), Route::store_key);
+  EXPECT_EQ(route("/store/"), Route::store);
   EXPECT_EQ(route("/operations/"), Route::operation);
   EXPECT_EQ(route("/operations/x?key=k"), Route::operation);
   EXPECT_EQ(route("/health/live"), Route::health_live);
@@ -90,7 +90,6 @@ TEST_F(RouterTest, KeysAreDecodedOnceAndKeptWhole) {
 }
 
 TEST_F(RouterTest, KeysThatCannotBe) {
-  EXPECT_EQ(key("/store/"), "(key-invalid)");
   EXPECT_EQ(key("/store/?raw"), "(key-invalid)");
   EXPECT_EQ(key("/store/a%00b"), "(key-invalid)");
   EXPECT_EQ(key("/store/%FF"), "(key-invalid)");

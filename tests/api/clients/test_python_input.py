@@ -25,6 +25,12 @@ def store(server):
         yield made
 
 
+def test_an_empty_key_writes_no_other(store, key):
+    with pytest.raises(armazem.Refused, match="key is empty"):
+        store.put("", {"key": key, "value": 1})
+    assert store.get(key) is None
+
+
 def test_an_api_key_as_files_hold_it(start_server, tmp_path):
     key = api_keys.create(tmp_path / "keys.jsonl", "--allow", "read")
     url = url_of(start_server("--keys", tmp_path / "keys.jsonl"))

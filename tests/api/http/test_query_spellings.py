@@ -74,13 +74,15 @@ def test_only_a_browser_is_led_from_the_store_to_the_console(client: Client) -> 
     answer = client.request("GET", "/store/", {"Accept": "text/html,application/xhtml+xml,*/*;q=0.8"})
     assert (answer.status, answer.header("Location"), answer.header("Vary")) == (308, "../", "Accept")
     of_java = {"Accept": "text/html, image/gif, image/jpeg, *; q=.2, */*; q=.2"}
-    assert_problem(client.request("GET", "/store/", of_java), 400, "key-invalid")
+    assert "entries" in client.request("GET", "/store/", of_java).json()
 
 
-def test_a_slash_before_the_query_of_a_list(client: Client, key: str) -> None:
-    client.put(key, b"x")
+def test_the_store_with_a_slash_is_the_store(client: Client, key: str) -> None:
+    entry = f'{{"key":"{key}","value":"x"}}'.encode()
+    assert client.request("PUT", "/store/", {"Content-Type": "application/json"}, entry).status == 201
+    assert client.request("GET", "/store/").json()["entries"]
     assert client.request("GET", f"/store/?prefix={key}").json()["entries"][0]["key"] == key
-    for method, target in (("GET", "/store/"), ("GET", "/store/?raw"), ("DELETE", "/store/")):
-        assert_problem(client.request(method, target), 400, "key-invalid")
-    assert_problem(client.request("DELETE", "/store/?prefix="), 400, "query-invalid")
+    assert_problem(client.request("GET", "/store/?raw"), 400, "key-invalid")
+    for target in "/store/", "/store/?prefix=":
+        assert_problem(client.request("DELETE", target), 400, "query-invalid")
     assert client.request("DELETE", f"/store/?prefix={key}&after=").json() == {"deleted": 1}

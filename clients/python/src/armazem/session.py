@@ -22,6 +22,12 @@ VERSIONS_MAX = 10_000
 STRONG = {"Cache-Control": "no-cache"}
 
 
+def path_of(key: str) -> str:
+    if key == "":  # The server would take the path for /store.
+        raise Refused("The key is empty.", {"type": URN + "key-invalid", "status": 400})
+    return f"/store/{quote(key, safe='')}"
+
+
 class Versions:
     """The newest known version of each key. Several threads may use it.
 
@@ -66,7 +72,7 @@ class Session:
 
     async def get(self, key: str, query: str, headers: dict[str, str], deadline: float | None = None) -> Answer | None:
         """Returns None if the key does not exist."""
-        answer = await self._after(key, Request("GET", f"/store/{quote(key, safe='')}?{query}", headers), deadline)
+        answer = await self._after(key, Request("GET", f"{path_of(key)}?{query}", headers), deadline)
         if answer.status == 404:
             return None
         self.versions.remember(key, version_in(answer.header("ETag")))
@@ -77,7 +83,7 @@ class Session:
     ) -> Answer:
         """Returns when the write is applied, unless `headers` allow it to be queued."""
         headers = {**headers, "Idempotency-Key": uuid.uuid4().hex}
-        answer = await self.transport.request(Request(method, f"/store/{quote(key, safe='')}", headers, body), deadline)
+        answer = await self.transport.request(Request(method, path_of(key), headers, body), deadline)
         self.versions.remember(key, answer.header("Armazem-Version"))
         return answer
 
