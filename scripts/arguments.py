@@ -2,6 +2,7 @@
 import argparse
 import difflib
 import re
+from collections.abc import Callable
 from pathlib import Path
 
 
@@ -10,6 +11,14 @@ def host_names(text):
     if text != "none" and not re.fullmatch(r"[\w.-]+(,[\w.-]+)*", text, re.ASCII):
         raise argparse.ArgumentTypeError(f"'{text}' has more than host names separated by commas; leave out scheme and port")
     return "" if text == "none" else text
+
+
+def between(least: int, most: int) -> Callable[[str], int]:
+    def number(text: str) -> int:
+        if not least <= int(text) <= most:
+            raise argparse.ArgumentTypeError(f"{least} to {most}")
+        return int(text)
+    return number
 
 
 def or_none(port):

@@ -37,7 +37,7 @@ services:
   postgres-roles:
     extends: {file: deploy/compose/confined.yaml, service: one-shot}
     image: "${POSTGRES_IMAGE}"
-    entrypoint: [sh, -c, 'PGPASSWORD=$$(cat /etc/armazem/password) psql -X -q -v ON_ERROR_STOP=1 -h postgres -U operator -d postgres -f /etc/armazem/roles.sql']
+    entrypoint: [sh, -c, 'PGPASSWORD=$$(cat /etc/armazem/password) psql -X -q -v ON_ERROR_STOP=1 -h postgres -U $$(cat /etc/armazem/user) -d postgres -f /etc/armazem/roles.sql']
     networks: {data: {}}
     tmpfs: ["/var/lib/postgresql/data:mode=1777"]
     volumes: ["${CONFIG_PREFIX}postgres:/etc/armazem:ro"]

@@ -16,7 +16,8 @@ wait_for() {
 
 log_in() {
   PGPASSWORD=$(cat /etc/armazem/password)
-  export PGPASSWORD PGUSER=operator PGDATABASE=postgres PGTARGETSESSIONATTRS=read-write PGCONNECT_TIMEOUT=5
+  PGUSER=$(cat /etc/armazem/user)
+  export PGPASSWORD PGUSER PGDATABASE=postgres PGTARGETSESSIONATTRS=read-write PGCONNECT_TIMEOUT=5
 }
 
 has_standby() { [ "$(psql -XAtc "SELECT count(*) > 0 FROM pg_stat_replication WHERE sync_state = 'sync'")" = t ]; }
@@ -26,14 +27,14 @@ has_standby() { [ "$(psql -XAtc "SELECT count(*) > 0 FROM pg_stat_replication WH
 keep_etcd_small() {
   for address in $(echo "$ETCDCTL_ENDPOINTS" | tr , ' '); do
     PYTHONPATH=/etc/armazem python3 -B -c 'import sys; from guard import calls, etcd_upkeep
-etcd_upkeep.keep_up(calls.Etcd(sys.argv[1], sys.stdin.read()))' "$address" </etc/armazem/password ||
+etcd_upkeep.keep_up(calls.Etcd(sys.argv[1], sys.stdin.read(), sys.argv[2]))' "$address" "$(cat /etc/armazem/user)" </etc/armazem/password ||
       echo "etcd at $address was not compacted." >&2
   done
 }
 
 case $1 in
   etcd)
-    ETCDCTL_USER="root:$(cat /etc/armazem/password)"
+    ETCDCTL_USER="$(cat /etc/armazem/user):$(cat /etc/armazem/password)"
     export ETCDCTL_USER
     wait_for etcd etcdctl user list
     etcdctl user get root >/dev/null 2>&1 || { cat /etc/armazem/password; echo; } | etcdctl user add root --interactive=false

@@ -4,10 +4,11 @@ import contextlib
 import os
 import shutil
 import signal
+import subprocess
 import sys
 
-from arguments import Parser, add_spelling, host_names, not_empty, or_none, path
-from cluster import checksums, cockroach, commands, copies, dumps, operator_settings, output, own_files, server_path
+from arguments import Parser, add_spelling, between, host_names, not_empty, or_none, path
+from cluster import checksums, cockroach, commands, copies, dumps, operator_settings, output, own_files, passwords, server_path
 from cluster.archive import options as archive_options
 from cluster.archive import restoring, times
 from cluster.archive import state as archive_state
@@ -26,20 +27,7 @@ from first_start.check import CheckFailed
 from first_start.state import FirstStart
 
 CHOICES = ("port", "port_base", "apis", "workers", "hosts", "sql", "queue_when", "redis_port")
-
-
-def count(text):
-    number = int(text)
-    if not 1 <= number <= NODES_MAX:
-        raise argparse.ArgumentTypeError(f"1 to {NODES_MAX}")
-    return number
-
-
-def base(text):
-    number = int(text)
-    if not 1024 <= number <= 64000:
-        raise argparse.ArgumentTypeError("1024 to 64000")
-    return number
+count, base = between(1, NODES_MAX), between(1024, 64000)
 
 
 def parse(arguments):
@@ -94,6 +82,7 @@ def parse(arguments):
                             "Then restart the servers whose configuration has changed")
     other.add_argument("--enable-checksums", action="store_true",
                        help="give PostgreSQL of an earlier release its data checksums, one node at a time")
+    other.add_argument("--new-passwords", action="store_true", help=passwords.HELP)
     other.add_argument("--status", action="store_true",
                        help="show the state and start nothing; exit code 1 if a component is not healthy, 3 if all are\n"
                             "but the loss of one more node may stop writes or lose data")
@@ -142,6 +131,8 @@ def start(options):
         return enable_checksums(options)
     if options.only and (options.backup or options.restore):
         return fail("--backup and --restore concern the whole cluster; leave out --only.")
+    if options.new_passwords:
+        passwords.require_possible(existing(options).settings.choices.sql, options.only or options.at)
     if options.backup:
         commands.back_up(Processes(existing(options)), options.backup.absolute())
         return 0
@@ -217,6 +208,10 @@ def bring_up(cluster, before, names, options, past):
                 cluster.apply_settings(progress)
         if whole:
             report.check_once(first, cluster.settings.ports.of("nginx"), cluster.settings.choices.redis_port, cluster.settings.front)
+        if options.new_passwords:
+            with cluster.locked():
+                cluster.require_current_servers("the start with --rolling-restart.")
+                passwords.change_all(Processes(cluster))
     except StartFailed as failed:
         explain(failed, options.data)
         return offer_patroni(cluster) if whole else 1
@@ -368,7 +363,7 @@ def main(arguments):
     except PortTaken as taken:
         flags = "--port, --port-base and --redis-port" if "--redis-port" in str(taken) else "--port and --port-base"
         return fail(f"{taken}; stop what uses it, or choose other ports with {flags}.")
-    except (KeyError, ValueError, OSError, RuntimeError, TimedOut) as error:
+    except (KeyError, ValueError, OSError, RuntimeError, TimedOut, subprocess.SubprocessError) as error:
         return fail(error.args[0] if isinstance(error, KeyError) else error)
 
 

@@ -1,6 +1,5 @@
 """Armazém's own processes: the API replicas, the workers, and `armazem migrate`, which creates tables and queues."""
 import contextlib
-import http.client
 import json
 import os
 import subprocess
@@ -8,6 +7,7 @@ from pathlib import Path
 
 from cluster import operator_settings, rabbitmq, redis, redundancy_checks
 from cluster.component import Component, Tier, base_environment
+from cluster.guard import calls
 from cluster.ports import LOOPBACK
 from cluster.settings import ROOT, write_private
 
@@ -111,20 +111,18 @@ class Process(Component):
 
     def _get(self, target):
         """Returns the status and the text of the answer."""
-        with contextlib.closing(http.client.HTTPConnection(LOOPBACK, self.port, timeout=5)) as connection:
-            connection.request("GET", target)
-            response = connection.getresponse()
-            return response.status, response.read().decode("utf-8", "replace").strip()
+        status, answer = calls.request(f"{LOOPBACK}:{self.port}", "GET", target, None, "", 5)
+        return status, answer.decode("utf-8", "replace").strip()
 
     def problem(self):
         try:
             status, text = self._get("/health/ready")
-        except (OSError, http.client.HTTPException) as error:
+        except OSError as error:
             return f"port {self.port}: {error}"
         return None if status == 200 else f"/health/ready: {status} {text[:2000]}"
 
     def note(self):
-        with contextlib.suppress(OSError, http.client.HTTPException, ValueError):
+        with contextlib.suppress(OSError, ValueError):
             checks = json.loads(self._get("/health/ready?verbose")[1]).get("checks", [])
             if any(check["name"] == "cache" and check["status"] != "ok" for check in checks):
                 return "ok, but the cache is off"

@@ -8,7 +8,6 @@ writes that a restore undoes go into the old database before that, or else to th
 from __future__ import annotations
 
 import contextlib
-import http.client
 import math
 import subprocess
 import time
@@ -33,7 +32,7 @@ Say = Callable[[str], None]
 Queued = Callable[[], "dict[str, int] | None"]
 # It calls the management API with a method, a path and perhaps a body, and raises one of BROKER_FAILURES.
 AskBroker = Callable[..., Any]
-BROKER_FAILURES = (OSError, ValueError, KeyError, http.client.HTTPException)
+BROKER_FAILURES = (OSError, ValueError, KeyError)
 # Command and environment of `armazem migrate` on the staging database.
 Migration = tuple[list[str], dict[str, str]]
 # It waits for the primary.

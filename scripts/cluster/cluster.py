@@ -254,8 +254,8 @@ class Cluster:
                 outdated = everyone
             if not (outdated or nginx.differences() or self.surplus()):
                 return
-            if unwell := [f"{name}: {problem}" for name, part in self.components.items() if (problem := part.health()[1])]:
-                raise RuntimeError(f"all components must be healthy before a rolling restart; {'; '.join(unwell)}")
+            if unwell := self.unhealthy():
+                raise RuntimeError(f"all components must be healthy before a rolling restart; {unwell}")
             if outdated:
                 self._run_migrate(notify)
             try:
@@ -273,6 +273,9 @@ class Cluster:
                 raise StartFailed([error]) from error
             if new_program:  # The cache begins anew, so that no entry of the previous program is trusted.
                 self._run_migrate(notify)
+
+    def unhealthy(self) -> str | None:
+        return "; ".join(f"{name}: {problem}" for name, part in self.components.items() if (problem := part.health()[1])) or None
 
     def _restart_behind_nginx(self, api, notify, say):
         """It gets no requests from before its stop until it is ready again. A single API first gets a stand-in."""
@@ -300,6 +303,11 @@ class Cluster:
 
     def outdated_servers(self):
         return [part for name in SERVERS[0] for part in self.tiers[name].restart_order() if part.differences()]
+
+    def require_current_servers(self, remedy: str) -> None:
+        """A change of the passwords rewrites the servers' files, which would hide what else is outdated in them."""
+        if not self.settings.password_change() and (outdated := self.outdated_servers()):
+            raise RuntimeError(f"the configuration of {outdated[0].name} is outdated; first run {remedy}")
 
     def restart_outdated_servers(self, notify, say=print):
         """Restarts one at a time, and only while the cluster can spare a node."""

@@ -15,7 +15,9 @@ from typing import Any, Protocol
 from cluster import backup, dumps, redundancy
 from cluster.archive import restoring
 from cluster.archive.tool import PastState, Tool
+from cluster.password_change import PasswordChange
 from cluster.redundancy import Risk
+from cluster.settings import DataDirectory
 
 say = partial(print, flush=True)
 
@@ -25,6 +27,8 @@ class System(Protocol):
 
     status_command: str
     workers_remedy: str  # It tells the operator how to start the workers.
+    folder: DataDirectory
+    has_patroni: bool
 
     def print_health(self) -> Mapping[str, bool]:
         """Prints each component, and returns whether it is healthy."""
@@ -50,6 +54,14 @@ class System(Protocol):
 
     def ask_broker(self, method: str, path: str, body: object = None) -> Any:
         """See backup.AskBroker."""
+
+    def evaluate_on_broker(self, erlang: str) -> None:
+        """The text has a secret, so no command line may show it."""
+
+    def ask_etcd(self, path: str, body: dict[str, Any]) -> Any: ...
+
+    def use_passwords(self, change: PasswordChange) -> None:
+        """Gives this machine's running processes the logins of the step that is recorded, while it keeps serving."""
 
     def running(self) -> set[str]:
         """Returns which of "api" and "worker" have a running process."""

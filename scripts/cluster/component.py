@@ -8,7 +8,8 @@ import signal
 
 from cluster import configuration, ports, processes
 from cluster.daemon import Daemon
-from cluster.settings import SYSTEM_DATA, write_private
+from cluster.password_change import PasswordChange
+from cluster.settings import SYSTEM_DATA, owner_of, write_private
 from cluster.waiting import TimedOut, until_well
 
 
@@ -82,7 +83,14 @@ class Component:
         """What `--status` says about a healthy component."""
         return "ok"
 
+    def use_passwords(self, change: PasswordChange) -> None:
+        """Gives a running server the logins of this step, without a restart."""
+
     # The same for all components.
+
+    def rewrite(self, name: str) -> None:
+        """Writes one file of a running process."""
+        write_private(self.home / name, self.files()[self.home / name], owner_of(self.home))
 
     def running(self):
         return self.daemon.running() is not None

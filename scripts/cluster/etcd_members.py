@@ -6,10 +6,7 @@ they remove the old member and add a new one, which then copies their data.
 
 from __future__ import annotations
 
-from typing import Any
-
-from cluster.guard.calls import ask_etcd, log_in_to_etcd
-from cluster.ports import LOOPBACK
+from cluster.guard.calls import Etcd
 from cluster.waiting import until_well
 
 # etcd adds a member only when the others have been connected for 5 s.
@@ -17,16 +14,8 @@ REPLACE_SECONDS = 60
 CALL_SECONDS = 10
 
 
-def ask(port: int, path: str, body: dict[str, Any], token: str = "") -> Any:
-    return ask_etcd(f"{LOOPBACK}:{port}", path, body, token, CALL_SECONDS)
-
-
-def log_in(port: int, password: str) -> str:
-    return log_in_to_etcd(f"{LOOPBACK}:{port}", password, CALL_SECONDS)
-
-
-def replace(port: int, password: str, peer_url: str) -> bool:
-    """Asks the node at `port` to expect a new member at `peer_url`. Continues an interrupted attempt.
+def replace(other: Etcd, peer_url: str) -> bool:
+    """Asks the other node to expect a new member at `peer_url`. Continues an interrupted attempt.
 
     False for a founder that is only late. It cannot join as a new member while the others have no common version yet.
     """
@@ -35,14 +24,13 @@ def replace(port: int, password: str, peer_url: str) -> bool:
     def problem() -> str | None:
         nonlocal is_founder
         try:
-            token = log_in(port, password)
-            for member in ask(port, "cluster/member/list", {}, token)["members"]:
+            for member in other.ask("cluster/member/list", {}, CALL_SECONDS)["members"]:
                 if peer_url in member["peerURLs"]:
                     if not member.get("clientURLs"):
                         is_founder = bool(member.get("name"))  # An added member has none yet.
                         return None  # It has never run.
-                    ask(port, "cluster/member/remove", {"ID": member["ID"]}, token)
-            ask(port, "cluster/member/add", {"peerURLs": [peer_url]}, token)
+                    other.ask("cluster/member/remove", {"ID": member["ID"]}, CALL_SECONDS)
+            other.ask("cluster/member/add", {"peerURLs": [peer_url]}, CALL_SECONDS)
         except OSError as error:
             return f"it has no data, and the two other nodes must run to take it back: {error}"
         return None

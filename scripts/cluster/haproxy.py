@@ -1,12 +1,12 @@
 """HAProxy: one fixed address each for RabbitMQ, for the SQL store and, if wanted, for the Redis protocol of the APIs."""
 import csv
-import http.client
 import os
 import signal
 
 from cluster import processes, rabbitmq, templates
 from cluster.component import Component, ComponentFailed, Tier, base_environment, program
 from cluster.front import bracketed
+from cluster.guard import calls
 from cluster.ports import LOOPBACK, require_free
 
 # Sections of the configuration that list servers.
@@ -68,12 +68,7 @@ class HAProxy(Component):
         return [program("haproxy", package="haproxy"), "-db", "-f", str(self.home / "haproxy.cfg")]
 
     def statistics(self, path):
-        connection = http.client.HTTPConnection(LOOPBACK, self.stats_port, timeout=3)
-        try:
-            connection.request("GET", path)
-            return connection.getresponse().read().decode()
-        finally:
-            connection.close()
+        return calls.request(f"{LOOPBACK}:{self.stats_port}", "GET", path, None, "", 3)[1].decode()
 
     def servers(self, backends=BACKENDS):
         """{'rabbitmq-1': 'UP', …} as HAProxy sees them."""
@@ -85,7 +80,7 @@ class HAProxy(Component):
         """Healthy if each service has a server. A node that is down is reported by the node itself."""
         try:
             up = {name.rpartition("-")[0] or name for name, status in self.servers().items() if status.startswith("UP")}
-        except (OSError, http.client.HTTPException) as error:
+        except OSError as error:
             return f"port {self.stats_port}: {error}"
         missing = {"rabbitmq", self.sql.name} - up
         return f"no server up for {', '.join(sorted(missing))}" if missing else None
@@ -94,7 +89,7 @@ class HAProxy(Component):
         """None if these APIs get clients of the Redis protocol, otherwise the problem. New ones wait for a reload."""
         try:
             states = self.servers(["resp"])
-        except (OSError, http.client.HTTPException) as error:
+        except OSError as error:
             return f"port {self.stats_port}: {error}"
         missing = [api.name for api in apis if not states.get(api.name, "UP").startswith("UP")]
         return f"port {self.redis_port} does not lead to {', '.join(missing)}" if missing else None
@@ -135,7 +130,7 @@ class ReplaceableHAProxy(HAProxy):
             if f"<b>pid = </b> {self.daemon.running()} " not in self.statistics("/"):
                 return "the old process still answers"
             return "it has not checked all servers" if "INI," in self.statistics("/;csv") else self.problem()
-        except (OSError, http.client.HTTPException) as error:
+        except OSError as error:
             return f"port {self.stats_port}: {error}"
 
     def end_predecessors(self):

@@ -8,11 +8,17 @@ from typing import Any
 
 from cluster import backup, status
 from cluster.archive.tool import Tool
-from cluster.cluster import Cluster
+from cluster.cluster import SERVERS, Cluster
 from cluster.commands import say
 from cluster.dumps import Server
+from cluster.password_change import PasswordChange
+from cluster.patroni import Etcd
 from cluster.postgres import Postgres
+from cluster.rabbitmq import RabbitMQ
 from cluster.redundancy import Risk
+from cluster.waiting import until_well
+
+HEALTH_SECONDS = 60
 
 
 class Processes:
@@ -21,6 +27,8 @@ class Processes:
 
     def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster
+        self.folder = cluster.settings
+        self.has_patroni = cluster.settings.choices.sql == "patroni"
 
     def print_health(self) -> Mapping[str, bool]:
         rows = status.table_of(self.cluster.select([]))
@@ -51,6 +59,22 @@ class Processes:
 
     def ask_broker(self, method: str, path: str, body: object = None) -> Any:
         return backup.ask_broker(self.cluster, method, path, body)
+
+    def evaluate_on_broker(self, erlang: str) -> None:
+        next(part for part in self.cluster.select([]) if isinstance(part, RabbitMQ)).control("eval", given=erlang)
+
+    def ask_etcd(self, path: str, body: dict[str, Any]) -> Any:
+        return next(part for part in self.cluster.select([]) if isinstance(part, Etcd)).client().ask(path, body)
+
+    def use_passwords(self, change: PasswordChange) -> None:
+        for server in self.cluster.select(SERVERS[0]):
+            if server.running():
+                server.use_passwords(change)
+        self.restart_outdated_processes()
+
+    def restart_outdated_processes(self) -> None:
+        until_well(self.cluster.unhealthy, HEALTH_SECONDS, every=1)  # The standbys connect again.
+        self.cluster.apply_settings(lambda *_: None, say)
 
     def running(self) -> set[str]:
         return {

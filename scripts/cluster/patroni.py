@@ -2,10 +2,7 @@
 
 A commit is acknowledged when two nodes have it. Only a node that has all acknowledged commits can become the primary.
 """
-import base64
 import hashlib
-import http.client
-import json
 import os
 import signal
 from pathlib import Path
@@ -17,10 +14,11 @@ from cluster.daemon import Daemon
 from cluster.guard import calls, etcd_upkeep
 from cluster.guard import settings as shared_settings
 from cluster.guard.archive.repository import SETTINGS_FILE
+from cluster.password_change import TWIN_SUFFIX, PasswordChange
 from cluster.ports import LOOPBACK
 from cluster.postgres import Postgres, PostgresTier
 from cluster.redundancy import Risk
-from cluster.settings import write_private
+from cluster.settings import owner_of, write_private
 from cluster.waiting import TimedOut, until
 
 NODES = 3
@@ -33,24 +31,20 @@ ETCD_IS_FULL = "it has reached its quota (alarm NOSPACE), so no failover works; 
 
 
 def passwords(deployment):
-    """The passwords that patroni.yml.in needs."""
-    secret = deployment.secret
-    return {"ETCD_PASSWORD": secret("etcd"), "PATRONI_PASSWORD": secret("patroni"),
+    """The logins that patroni.yml.in needs."""
+    secret, change = deployment.secret, deployment.password_change()
+    replicators = "replicator" + f",replicator{TWIN_SUFFIX}" * bool(change and change.has_two_logins())
+    return {"TWIN": deployment.account(""), "REPLICATORS": replicators,
+            "ETCD_PASSWORD": secret("etcd"), "PATRONI_PASSWORD": secret("patroni"),
             "OPERATOR_PASSWORD": secret("postgres-operator"), "REPLICATION_PASSWORD": secret("postgres-replication")}
 
 
 def call(port, method, path, body=None, password=None):
     """(status, parsed answer). Raises OSError if there is none."""
-    connection = http.client.HTTPConnection(LOOPBACK, port, timeout=5)
-    login = {"Authorization": "Basic " + base64.b64encode(f"operator:{password}".encode()).decode()} if password else {}
-    try:
-        connection.request(method, path, json.dumps(body) if body else None, login)
-        response = connection.getresponse()
-        return response.status, json.loads(response.read())
-    except (http.client.HTTPException, ValueError) as error:
-        raise OSError(f"no valid answer: {error}") from None
-    finally:
-        connection.close()
+    address = f"{LOOPBACK}:{port}"
+    login = calls.Patroni(address, password).login if password else ""
+    status, answer = calls.request(address, method, path, body or None, login, calls.CALL_SECONDS)
+    return status, calls.parsed(address, answer)
 
 
 class Etcd(Component):
@@ -91,7 +85,7 @@ class Etcd(Component):
                 "--logger=zap", "--log-level=error"]
 
     def client(self):
-        return calls.Etcd(f"{LOOPBACK}:{self.port}", self.settings.secret("etcd"))
+        return calls.Etcd(f"{LOOPBACK}:{self.port}", self.settings.secret("etcd"), self.settings.account("root"))
 
     def answers(self):
         """Also with the alarm of a full quota, which the next step of the start clears."""
@@ -117,7 +111,7 @@ class Etcd(Component):
 
     def protect(self, password):
         """Requires a password, because Patroni runs what its settings in etcd say. Continues an interrupted start."""
-        root = {"name": "root", "password": password}
+        root = {"name": self.settings.account("root"), "password": password}
         if call(self.port, "POST", "/v3/auth/authenticate", root)[0] == 200:
             return
         for step, body in (("user/add", root), ("role/add", {"name": "root"}), ("user/grant", {"user": "root", "role": "root"})):
@@ -191,8 +185,7 @@ class PatroniNode(Postgres):
         file, place = self.home / SETTINGS_FILE, self.settings.archive()
         present, wanted = file.read_text() if file.exists() else None, archive_options.text_of(place)
         if self.running() and (place.url or present) and present != wanted:
-            home = self.home.stat()
-            write_private(file, wanted, (home.st_uid, home.st_gid))
+            write_private(file, wanted, owner_of(self.home))
 
     def launch_guard(self):
         """See guard/__init__.py. Also replaces the guard of an earlier version."""
@@ -202,6 +195,12 @@ class PatroniNode(Postgres):
         self.guard.kill()
         environment = {**base_environment(), "PYTHONPATH": str(Path(__file__).parents[1]), "PYTHONDONTWRITEBYTECODE": "1"}
         self.guard.start(self.guard_command(), environment, "/")
+
+    def use_passwords(self, change: PasswordChange) -> None:
+        self.rewrite("patroni.yml")
+        self.daemon.identity().signal(signal.SIGHUP)
+        self.guard.kill()
+        self.launch_guard()
 
     def clear(self):
         if not self.running():
@@ -274,7 +273,7 @@ class PatroniTier(PostgresTier):
         for node in lost:
             other = next(each for each in self.etcd if each is not node)
             try:
-                node.joins = etcd_members.replace(other.port, self.settings.secret("etcd"), node.peer_url)
+                node.joins = etcd_members.replace(other.client(), node.peer_url)
             except TimedOut as late:
                 raise ComponentFailed(node, str(late)) from None
             yield [node]

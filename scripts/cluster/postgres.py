@@ -9,6 +9,7 @@ from pathlib import Path
 
 from cluster import data_versions, memory, redundancy, server_path, templates
 from cluster.component import Component, ComponentFailed, Tier, base_environment, program
+from cluster.password_change import Logins
 from cluster.ports import LOOPBACK
 from cluster.settings import write_private
 from cluster.waiting import until
@@ -27,6 +28,10 @@ def candidates(name):
 def server_program(name):
     """For new data: that of CLUSTER_SERVER_PATH, or the newest."""
     return program(*candidates(name), package="postgresql")
+
+
+def roles(logins: Logins) -> str:
+    return templates.text("postgres/roles.sql.in", USER=logins.account("armazem"), PASSWORD=logins.secret("postgres-armazem"))
 
 
 class Postgres(Component):
@@ -136,14 +141,14 @@ class Postgres(Component):
         """See dumps.Server."""
         command = [program(*server_path.candidates("psql"), "psql", package="postgresql-client"),
                    "-X", "-q", "-A", "-t", "-v", "ON_ERROR_STOP=1",
-                   "-h", LOOPBACK, "-p", str(self.port), "-U", user, "-d", database]
+                   "-h", LOOPBACK, "-p", str(self.port), "-U", self.settings.account(user), "-d", database]
         return command, {**os.environ, "PGPASSWORD": self.settings.secret(secret), "PGCONNECT_TIMEOUT": "10"}
 
     def client(self, name, logs_in):
         """See dumps.Server."""
         login = {"PGHOST": LOOPBACK, "PGPORT": str(self.port), "PGUSER": "armazem", "PGCONNECT_TIMEOUT": "10"}
         if logs_in:
-            login["PGPASSWORD"] = self.settings.secret("postgres-armazem")
+            login |= {"PGUSER": self.settings.account("armazem"), "PGPASSWORD": self.settings.secret("postgres-armazem")}
         return [self.program(name)], {**base_environment(), **login}
 
 
@@ -175,7 +180,7 @@ class PostgresTier(Tier):
         """The address: HAProxy's port if given, otherwise those of all servers."""
         ports = [through] if through else [part.port for part in self.components if isinstance(part, Postgres)]
         hosts = ",".join(f"{LOOPBACK}:{port}" for port in ports)
-        return f"postgres://armazem:{self.settings.secret('postgres-armazem')}@{hosts}/{DATABASE}"
+        return f"postgres://{self.settings.account('armazem')}:{self.settings.secret('postgres-armazem')}@{hosts}/{DATABASE}"
 
     def differences(self):
         return {}
@@ -191,4 +196,4 @@ class PostgresTier(Tier):
         """Creates missing roles and the missing database, also after an interrupted start."""
         primary = self.primary()
         if primary:
-            primary.sql(templates.text("postgres/roles.sql.in", PASSWORD=self.settings.secret("postgres-armazem")))
+            primary.sql(roles(self.settings))

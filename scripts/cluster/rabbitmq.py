@@ -2,19 +2,21 @@
 import base64
 import contextlib
 import hashlib
-import http.client
 import json
 import os
 import socket
 import subprocess
 import time
 from pathlib import Path
+from typing import Any
 
 from cluster import data_versions, queue_paths, server_path, templates
 from cluster.broker_disks import BrokerDisks, Disk
 from cluster.component import Component, Tier, base_environment, program
+from cluster.guard import calls
+from cluster.password_change import AS_TWINS, Logins, PasswordChange
 from cluster.ports import LOOPBACK
-from cluster.settings import write_private
+from cluster.settings import owner_of, write_private
 from cluster.waiting import TimedOut, until
 
 NODES = 3
@@ -72,12 +74,28 @@ def password_hash(password):
     return base64.b64encode(salt + hashlib.sha256(salt + password.encode()).digest()).decode()
 
 
-def erlang_home(settings):
-    """The path of the cookie that all nodes share. It allows its owner to run any code in them."""
-    home = settings.directory("rabbitmq")
-    cookie = home / ".erlang.cookie"
-    if not cookie.exists():
-        write_private(cookie, settings.secret("erlang-cookie"))
+def definitions(logins: Logins) -> str:
+    """Each start of a node imports them. They name only the users that clients log in as, and leave all others alone."""
+    hashes = {f"{user}_HASH": password_hash(logins.secret(f"rabbitmq-{user.lower()}")) for user in ("OPERATOR", "ADMIN", "ARMAZEM")}
+    return templates.text("rabbitmq/definitions.json.in", TWIN=logins.account(""), **hashes)
+
+
+def ask_management(port: int, logins: Logins, method: str, path: str, body: object, seconds: float) -> Any:
+    """Calls the management API as the operator. Returns the parsed answer, or None if it is empty."""
+    login = base64.b64encode(f"{logins.account('operator')}:{logins.secret('rabbitmq-operator')}".encode()).decode()
+    status, text = calls.request(f"{LOOPBACK}:{port}", method, f"/api{path}", body, f"Basic {login}", seconds)
+    if status >= 300:
+        raise OSError(f"management API: {status} {text[:200].decode('utf-8', 'replace')}")
+    return json.loads(text or "null")
+
+
+def erlang_home(settings, name="rabbitmq"):
+    """The path of the cookie that all nodes share. It allows its owner to run any code in them. In a change of the
+    passwords, running nodes replace it themselves, perhaps before this machine's step. One that was down gets it here."""
+    home, change = settings.directory(name), settings.password_change()
+    cookie, wanted = home / ".erlang.cookie", settings.secret("erlang-cookie")
+    if not cookie.exists() or (change and change.step >= AS_TWINS and cookie.read_text() != wanted):
+        write_private(cookie, wanted, owner_of(home))
         cookie.chmod(0o400)
     return home
 
@@ -156,11 +174,13 @@ class RabbitMQ(Component):
                                   DEFINITIONS=self.home / "definitions.json", PEERS=self.tier.disks.peer_settings(self.disk)),
             "advanced.config": {},
             "enabled_plugins": {},
-            "definitions.json": {f"{user}_HASH": password_hash(self.settings.secret(f"rabbitmq-{user.lower()}"))
-                                 for user in ("OPERATOR", "ADMIN", "ARMAZEM")},
         }
         filled = {self.home / name: templates.text(f"rabbitmq/{name}.in", **each) for name, each in values.items()}
-        return filled | {self.home / "fail_stop.erl": templates.text("rabbitmq/fail_stop.erl")}
+        return filled | {self.home / "definitions.json": definitions(self.settings),
+                         self.home / "fail_stop.erl": templates.text("rabbitmq/fail_stop.erl")}
+
+    def use_passwords(self, change: PasswordChange) -> None:
+        self.rewrite("definitions.json")
 
     def command(self):
         path = f"PATH={self.tier.programs()}:{self.environment()['PATH']}"
@@ -204,29 +224,17 @@ class RabbitMQ(Component):
         launched, logged = (file.stat().st_mtime for file in (self.daemon.pid_file, self.daemon.log))
         return launched < logged < time.time() - HEAL_SECONDS and self.answers() is not None
 
-    def control(self, *words):
-        """Runs rabbitmqctl for this node and returns its output."""
+    def control(self, *words, given=""):
+        """Runs rabbitmqctl for this node, with `given` as its input, and returns its output."""
         done = subprocess.run(self.as_user([str(self.tier.programs() / "rabbitmqctl"), "-n", self.node, *words]), cwd=self.home,
                               env={**base_environment(), **self.environment(), **WITHOUT_SPINNING}, timeout=60, text=True,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+                              input=given, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         if done.returncode:
             raise RuntimeError(f"rabbitmqctl: {done.stdout.strip()}")
         return done.stdout
 
     def api(self, method, path, body=None, seconds=5):
-        """Calls the management API as the operator. Returns the parsed answer, or None if it is empty."""
-        token = base64.b64encode(f"operator:{self.settings.secret('rabbitmq-operator')}".encode()).decode()
-        connection = http.client.HTTPConnection(LOOPBACK, self.management, timeout=seconds)
-        try:
-            connection.request(method, "/api" + path, json.dumps(body) if body is not None else None,
-                               {"Authorization": f"Basic {token}", "Content-Type": "application/json"})
-            response = connection.getresponse()
-            text = response.read()
-            if response.status >= 300:
-                raise OSError(f"management API: {response.status} {text[:200].decode('utf-8', 'replace')}")
-            return json.loads(text) if text else None
-        finally:
-            connection.close()
+        return ask_management(self.management, self.settings, method, path, body, seconds)
 
     def answers(self):
         """Checks that the broker answers a protocol header with Connection.Start."""
@@ -246,7 +254,7 @@ class RabbitMQ(Component):
             return "it has lost its data, and does not have a copy of every queue yet"
         try:
             seen = self.sees()
-        except (OSError, ValueError, http.client.HTTPException) as error:
+        except (OSError, ValueError) as error:
             return f"management API on port {self.management}: {error}"
         missing = [peer.name for peer in self.tier.nodes if peer.node not in seen and peer.takes_part()]
         if missing:
@@ -270,13 +278,13 @@ class RabbitMQ(Component):
                 suspect = any(node["name"] == self.node and (node.get("ra_open_file_metrics") or {}).get("ra_log_wal") == 0
                               for node in nodes)
             return suspect
-        except (OSError, ValueError, RuntimeError, http.client.HTTPException):
+        except (OSError, ValueError, RuntimeError):
             return False  # another node hangs
 
     def has_stopped_queues(self) -> bool:
         """A start restarts such a node once. It is no `problem`, because a restart does not repair a damaged queue, and the
         other tiers must start all the same. The management API is cheap to ask, but does not say whose member is missing."""
-        with contextlib.suppress(OSError, ValueError, http.client.HTTPException):
+        with contextlib.suppress(OSError, ValueError):
             self.api("GET", "/health/checks/node-is-quorum-critical")
             return False
         with contextlib.suppress(RuntimeError, subprocess.TimeoutExpired):
@@ -287,7 +295,7 @@ class RabbitMQ(Component):
         """0 if this node cannot tell."""
         try:
             return 0 if self.answers() else len(self.sees())
-        except (OSError, ValueError, http.client.HTTPException):
+        except (OSError, ValueError):
             return 0
 
     def sees(self):
@@ -362,4 +370,4 @@ def url(settings, user="armazem", through=None):
     """The address: HAProxy's port if given, otherwise all three nodes."""
     ports = [through] if through else [settings.ports.of("rabbitmq", number) for number in range(1, NODES + 1)]
     secret = settings.secret("rabbitmq-" + ("admin" if user == "armazem-admin" else user))
-    return f"amqp://{user}:{secret}@{','.join(f'{LOOPBACK}:{port}' for port in ports)}/{VHOST}"
+    return f"amqp://{settings.account(user)}:{secret}@{','.join(f'{LOOPBACK}:{port}' for port in ports)}/{VHOST}"

@@ -4,6 +4,7 @@ import hashlib
 
 from cluster import resp, server_path, templates
 from cluster.component import Component, Tier, program
+from cluster.password_change import FINISHED, Logins, PasswordChange
 from cluster.ports import LOOPBACK
 from cluster.waiting import until
 
@@ -12,11 +13,25 @@ PRIMARIES = 3
 SLOTS = 16384
 # Three ranges of the same size. redis-1..3 have them, and redis-4..6 are their replicas until a failover.
 RANGES = [(0, 5460), (5461, 10922), (10923, SLOTS - 1)]
+USERS = {"armazem": "APP", "operator": "OPERATOR", "replication": "REPLICATION"}  # with their names in redis.conf.in
 
 
-def sha256(text):
+def hashes(logins: Logins, user: str) -> list[str]:
     """ACL files accept a hash, so no configuration contains a password."""
-    return hashlib.sha256(text.encode()).hexdigest()
+    return [f"#{hashlib.sha256(password.encode()).hexdigest()}" for password in logins.accepted(f"redis-{user}")]
+
+
+def passwords(logins: Logins) -> dict[str, str]:
+    """Returns those that redis.conf.in needs."""
+    values = {f"{name}_HASHES": " ".join(hashes(logins, user)) for user, name in USERS.items()}
+    return values | {"REPLICATION_PASSWORD": logins.secret("redis-replication")}
+
+
+def password_commands(change: PasswordChange) -> list[list[str]]:
+    """They give a running node the passwords of its file, and in the end close the sessions of the old ones."""
+    commands = [["ACL", "SETUSER", user, "resetpass", *hashes(change, user)] for user in USERS]
+    commands.append(["CONFIG", "SET", "masterauth", change.secret("redis-replication")])
+    return commands + [["CLIENT", "KILL", "USER", user] for user in USERS if change.step == FINISHED]
 
 
 class Redis(Component):
@@ -32,13 +47,19 @@ class Redis(Component):
         return {self.port: self.name, self.bus_port: f"{self.name} (cluster bus)"}
 
     def files(self):
-        secret = self.settings.secret
         return {self.home / "redis.conf": templates.text(
             "redis/redis.conf.in", LISTEN=LOOPBACK, ANNOUNCE=LOOPBACK,
-            PORT=self.port, BUS_PORT=self.bus_port, DIRECTORY=self.home, MAXMEMORY="256mb",
-            APP_SHA256=sha256(secret("redis-armazem")), OPERATOR_SHA256=sha256(secret("redis-operator")),
-            REPLICATION_SHA256=sha256(secret("redis-replication")), REPLICATION_PASSWORD=secret("redis-replication"),
+            PORT=self.port, BUS_PORT=self.bus_port, DIRECTORY=self.home, MAXMEMORY="256mb", **passwords(self.settings),
         )}
+
+    def use_passwords(self, change: PasswordChange) -> None:
+        self.rewrite("redis.conf")
+        try:
+            with self.connect(seconds=10) as connection:
+                for command in password_commands(change):
+                    connection.call(*command)
+        except resp.Refused as error:
+            raise RuntimeError(f"{self.name}: {error}") from None
 
     def command(self):
         others = server_path.candidates("valkey-server", "redis-server")

@@ -23,7 +23,7 @@ def failover_settings(settings: Settings) -> dict[str, str]:
 
     values = {
         "queue_management": nodes("rabbitmq", "rabbitmq-management", rabbitmq.NODES),
-        "queue_management_user": MONITOR,
+        "queue_management_user": settings.account(MONITOR),
     }
     if settings.choices.sql == "patroni":
         values["patroni"] = nodes("postgres", "patroni", patroni.NODES)

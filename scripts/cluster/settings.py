@@ -5,6 +5,7 @@ Everything of a cluster lies under one directory:
     unchecked           exists until the check of the first start has passed
     server-path         CLUSTER_SERVER_PATH of the last start
     secrets/NAME        one password a file, random, mode 0600
+    secrets/change.json exists during a change of the passwords
     pids/NAME.pid       pid and start time of what runs
     logs/NAME.log       what the program says; NAME.log.1 has the part before
     NAME/               configuration and data of one component
@@ -24,12 +25,14 @@ from pathlib import Path
 from cluster import operator_settings, ports
 from cluster.archive import options as archive_options
 from cluster.front import Front
+from cluster.password_change import FINISHED, PasswordChange
 from first_start.state import FirstStart
 
 ROOT = Path(__file__).resolve().parents[2]
 SYSTEM_DATA = Path("/var/lib/armazem-cluster")
 BUNDLE = "bundle.json"  # in place of cluster.json on one of several machines
 PASSWORD_BYTES = 24
+CHANGE_FILE = "secrets/change.json"
 PROCESSES = 3  # of each kind, APIs and workers
 _secret_lock = threading.Lock()
 
@@ -61,7 +64,7 @@ class Choices:
 
 
 class DataDirectory:
-    """The permanent data of a deployment: its directories and passwords."""
+    """The permanent data of a deployment: its directories and passwords. It is a password_change.Logins."""
 
     def __init__(self, data):
         self.data = Path(data).absolute()
@@ -71,7 +74,38 @@ class DataDirectory:
         path.mkdir(mode=0o700, parents=True, exist_ok=True)
         return path
 
-    def secret(self, name):
+    def password_change(self) -> PasswordChange | None:
+        try:
+            return PasswordChange(**json.loads((self.data / CHANGE_FILE).read_text()))
+        except FileNotFoundError:
+            return None
+
+    def record(self, change: PasswordChange) -> None:
+        """It is on disk before anything follows it, because the servers will depend on its passwords."""
+        folder = self.directory("secrets")
+        write_private(self.data / CHANGE_FILE, json.dumps(asdict(change)))
+        for name in change.new:
+            write_private(folder / name, change.secret(name))
+        for path in *folder.iterdir(), folder:
+            descriptor = os.open(path, os.O_RDONLY)
+            os.fsync(descriptor)
+            os.close(descriptor)
+        if change.completed == FINISHED:
+            (self.data / CHANGE_FILE).unlink()
+
+    def account(self, user: str) -> str:
+        change = self.password_change()
+        return change.account(user) if change else user
+
+    def accepted(self, name: str) -> list[str]:
+        change = self.password_change()
+        return change.accepted(name) if change else [self.secret(name)]
+
+    def secret(self, name: str) -> str:
+        change = self.password_change()
+        return change.secret(name) if change and name in change.new else self.stored_secret(name)
+
+    def stored_secret(self, name: str) -> str:
         """The password with this name, created at its first use. Hexadecimal, so that URLs and six configuration
         languages accept it without quotes."""
         path = self.directory("secrets") / name
@@ -183,6 +217,11 @@ def changed(before, after):
 def text_of(choices):
     """Omits empty values. After a downgrade, the previous version would refuse names that it does not know."""
     return json.dumps({name: value for name, value in asdict(choices).items() if value}, indent=2) + "\n"
+
+
+def owner_of(folder: Path) -> tuple[int, int] | None:
+    """Returns the `owner` for a file that root writes into another user's folder."""
+    return (folder.stat().st_uid, folder.stat().st_gid) if os.geteuid() == 0 else None
 
 
 def _is_private_file_with(path: Path, content: bytes, owner: tuple[int, int] | None) -> bool:

@@ -5,7 +5,8 @@ from functools import partial
 
 from cluster import backup, cockroach, processes, redundancy
 from cluster.cluster import SERVERS, Cluster
-from cluster.settings import changed, wanted_values
+from cluster.password_change import FINISHED
+from cluster.settings import DataDirectory, changed, wanted_values
 
 
 def rows_of(parts):
@@ -42,12 +43,19 @@ def of_operators_files(choices, front, remedy):
     return risks + [redundancy.Risk("degraded", "settings", cause, remedy)] * bool(names)
 
 
+def of_passwords(folder: DataDirectory, remedy: str) -> list[redundancy.Risk]:
+    change = folder.password_change()
+    cause = change and f"their change has done {change.completed} of {FINISHED} steps"
+    return [redundancy.Risk("degraded", "passwords", cause, remedy)] if cause else []
+
+
 def outdated(cluster):
     settings = cluster.settings
     remedy = settings.stop_command().replace("./stop.sh", "Run ./start.sh --cluster", 1)
     risks = redundancy.of_configuration(cluster.differences, remedy)
     if risks and redundancy.of_configuration(partial(cluster.differences, SERVERS[0]), remedy):
         risks = [replace(risk, remedy=f"{remedy} --rolling-restart") if risk.remedy == remedy else risk for risk in risks]
+    risks += of_passwords(settings, f"{remedy} --new-passwords")
     return risks + cluster.tiers["sql"].left_to_operator() + of_operators_files(settings.choices, settings.front, remedy)
 
 

@@ -7,8 +7,8 @@ import subprocess
 import sys
 from pathlib import Path
 
-from arguments import Parser, add_spelling, host_names, one_server_as, or_none, path
-from cluster import commands, copies, dumps, operator_settings, output, own_files
+from arguments import Parser, add_spelling, between, host_names, one_server_as, or_none, path
+from cluster import commands, copies, dumps, operator_settings, output, own_files, passwords
 from cluster.archive import options as archive_options
 from cluster.archive import restoring, times
 from cluster.archive import state as archive_state
@@ -24,19 +24,7 @@ from first_start import report
 from first_start.check import CheckFailed
 from first_start.state import FirstStart
 
-
-def port(text):
-    number = int(text)
-    if not 1 <= number <= 65535:
-        raise argparse.ArgumentTypeError("1 to 65535")
-    return number
-
-
-def count(text):
-    number = int(text)
-    if not 1 <= number <= 24:
-        raise argparse.ArgumentTypeError("1 to 24")
-    return number
+count, port = between(1, 24), between(1, 65535)
 
 
 def parse(arguments):
@@ -78,6 +66,7 @@ def parse(arguments):
     other.add_argument("--backup", type=path, metavar="FILE", help="write the data of a running system to a new file, and check it")
     other.add_argument("--restore", type=path, metavar="FILE",
                        help="check this backup, replace the data with it, and start the system. The earlier data is kept")
+    other.add_argument("--new-passwords", action="store_true", default=None, help=passwords.HELP)
     other.add_argument("--status", action="store_true",
                        help="show the state and start nothing; exit code 1 if a container is not healthy, 3 if all are\n"
                             "but the loss of one more node may stop writes or lose data")
@@ -226,6 +215,10 @@ def start(options):
                                  rabbitmq_console=options.rabbitmq_console, cockroach_console=options.cockroach_console, redis_port=options.redis_port,
                                  images=options.images and str(Path(options.images).absolute()))
     deployment.front.require_address()
+    if options.new_passwords:
+        if deployment.is_new():
+            raise compose.Unusable(f"nothing was ever started in {options.data}; leave out --new-passwords.")
+        passwords.require_possible(deployment.choices.store, options.at)
     if options.restore:
         store.require_postgres(deployment)
     if shortage := needs.shortage(cpus, memory_bytes, deployment.choices.store):
@@ -281,6 +274,9 @@ def start_checked(deployment, before, composer, options, past):
         render.render_brokers(deployment)
         renewal.apply(deployment, composer)
         check(deployment, composer)
+        if options.new_passwords:
+            with (system := Containers(deployment)).locked():
+                passwords.change_all(system)
     except diagnosis.StartFailed as failed:
         return explain(failed, deployment, options)
     welcome(deployment)

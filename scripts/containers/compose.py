@@ -107,10 +107,11 @@ def has_image(name):
     return subprocess.run(["docker", "image", "inspect", name], capture_output=True, timeout=60).returncode == 0
 
 
-def docker(*arguments):
-    """Returns the output. Ctrl-C waits for a stop."""
+def docker(*arguments, given=None):
+    """Returns the output. `given` is the input. Ctrl-C waits for a stop."""
     run = run_to_its_end if arguments[0] == "stop" else subprocess.run
-    done = run(["docker", *arguments], timeout=180, text=True, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+    source = {"stdin": subprocess.DEVNULL} if given is None else {"input": given}
+    done = run(["docker", *arguments], timeout=180, text=True, **source, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
     if done.returncode:
         raise RuntimeError(f"docker {arguments[0]}: {done.stderr.strip()}")
     return done.stdout

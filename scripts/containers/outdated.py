@@ -13,9 +13,10 @@ from pathlib import Path
 
 from cluster import configuration, redundancy
 from cluster.configuration import Differences
+from cluster.password_change import PasswordChange
 from cluster.rabbitmq import RabbitMQ
 from cluster.settings import write_private
-from cluster.status import of_operators_files
+from cluster.status import of_operators_files, of_passwords
 from containers import compose, render
 from containers.diagnosis import Container
 from containers.layout import ONE_SHOTS, Deployment
@@ -27,7 +28,7 @@ PROCESSES, PROXIES = ("worker", "api"), ("haproxy", "nginx")
 # Running APIs and guards load the first two by themselves. So they differ only until a start has written them.
 RELOADED = (render.KEYS, render.SETTINGS_FILE)
 # These are for the steps of a start.
-NOT_COMPARED = ("peers", "roles.sql")
+NOT_COMPARED = ("peers", "roles.sql", "user")
 
 
 class Draft(Deployment):
@@ -37,8 +38,11 @@ class Draft(Deployment):
         super().__init__(folder, deployment.choices)
         self.deployment = deployment
 
-    def secret(self, name: str) -> str:
-        return str(self.deployment.secret(name))
+    def stored_secret(self, name: str) -> str:
+        return str(self.deployment.stored_secret(name))
+
+    def password_change(self) -> PasswordChange | None:
+        return self.deployment.password_change()
 
 
 def of_files(deployment: Deployment) -> Differences:
@@ -110,4 +114,5 @@ def risks(deployment: Deployment, containers: list[Container]) -> list[redundanc
     of_containers = redundancy.of_configuration(compare, start)
     if not all(name in PROCESSES or (name in PROXIES and DEFINITION not in what) for name, what in found.items()):
         of_containers = redundancy.of_configuration(lambda: found, f"Run ./stop.sh {options} and ./start.sh {options}")
+    of_containers += of_passwords(deployment, f"{start} --new-passwords")
     return of_containers + of_operators_files(deployment.choices, deployment.front, start)

@@ -4,14 +4,12 @@ import os
 from dataclasses import replace
 from pathlib import Path
 
-from cluster import operator_settings, patroni, templates
+from cluster import operator_settings, patroni, postgres, rabbitmq, redis, templates
 from cluster.archive import options as archive_options
 from cluster.armazem import write_config
 from cluster.cockroach import roles
 from cluster.guard.archive.repository import SETTINGS_FILE
 from cluster.nginx import SHUTDOWN_SECONDS
-from cluster.rabbitmq import VHOST, password_hash
-from cluster.redis import sha256
 from cluster.redundancy_checks import MONITOR
 from cluster.settings import ROOT, write_private
 from containers.layout import COCKROACH, ETCD, PATRONI, RABBITMQ, REDIS
@@ -56,7 +54,8 @@ def render(deployment):
         _redis(deployment, name)
     _brokers(deployment)
     {"postgres": _postgres, "patroni": _patroni, "cockroach": _cockroach}[deployment.choices.store](deployment)
-    _step(deployment, "redis-cluster", "redis/form-cluster.sh", "redis-operator")
+    _copy(deployment, "redis-cluster", "redis/form-cluster.sh")
+    write_private(_config(deployment, "redis-cluster") / "password", deployment.secret("redis-operator"))
     for service in "nginx", "haproxy", *RABBITMQ:
         _copy(deployment, service, "health.sh")
     _own(deployment)
@@ -77,9 +76,9 @@ def _copy(deployment, service, script):
     write_private(_config(deployment, service) / Path(script).name, (ROOT / "deploy" / script).read_bytes())
 
 
-def _step(deployment, service, script, secret):
-    """Gives a one-shot its script and its password."""
-    _copy(deployment, service, script)
+def _login(deployment, service, user, secret):
+    """Gives a one-shot its login."""
+    write_private(_config(deployment, service) / "user", deployment.account(user))
     write_private(_config(deployment, service) / "password", deployment.secret(secret))
 
 
@@ -98,19 +97,19 @@ def balancer(deployment):
 
 def store_url(deployment, database="armazem"):
     name = "cockroach" if deployment.choices.store == "cockroach" else "postgres"
-    url = f"postgres://armazem:{deployment.secret(f'{name}-armazem')}@{balancer(deployment)}:{SQL_PORT}/{database}"
+    url = f"postgres://{deployment.account('armazem')}:{deployment.secret(f'{name}-armazem')}@{balancer(deployment)}:{SQL_PORT}/{database}"
     return url + ("?sslmode=verify-full&sslrootcert=/etc/cockroach/ca.crt" if name == "cockroach" else "")
 
 
 def _amqp(deployment, user, hosts):
-    return f"amqp://{user}:{deployment.secret('rabbitmq-' + user.removeprefix('armazem-'))}@{hosts}/{VHOST}"
+    return f"amqp://{deployment.account(user)}:{deployment.secret('rabbitmq-' + user.removeprefix('armazem-'))}@{hosts}/{rabbitmq.VHOST}"
 
 
 def _failover_settings(deployment):
     """Where the APIs and the status ask whether the loss of one more node is survived."""
     def nodes(names, first, port):
         return ",".join(f"{name}=http://{deployment.address(first + at)}:{port}" for at, name in enumerate(names))
-    settings = dict(queue_management=nodes(RABBITMQ, 151, 15672), queue_management_user=MONITOR)
+    settings = dict(queue_management=nodes(RABBITMQ, 151, 15672), queue_management_user=deployment.account(MONITOR))
     if deployment.choices.store == "patroni":
         settings.update(patroni=nodes(PATRONI, 161, PATRONI_PORT), etcd=nodes(ETCD, 181, 2379))
     return settings
@@ -203,12 +202,9 @@ def _haproxy(deployment):
 
 def _redis(deployment, name):
     deployment.directory(name)
-    secret = deployment.secret
     templates.render(
         "redis/redis.conf.in", _config(deployment, name) / "redis.conf", LISTEN=EVERYWHERE, PORT=6379, BUS_PORT=16379,
-        ANNOUNCE=deployment.address(140 + int(name[-1])), DIRECTORY="/data", MAXMEMORY="256mb",
-        APP_SHA256=sha256(secret("redis-armazem")), OPERATOR_SHA256=sha256(secret("redis-operator")),
-        REPLICATION_SHA256=sha256(secret("redis-replication")), REPLICATION_PASSWORD=secret("redis-replication"))
+        ANNOUNCE=deployment.address(140 + int(name[-1])), DIRECTORY="/data", MAXMEMORY="256mb", **redis.passwords(deployment))
 
 
 def _brokers(deployment):
@@ -219,12 +215,8 @@ def _brokers(deployment):
 
 
 def _rabbitmq(deployment, disks, disk):
-    name = disk.name
-    home, config = deployment.directory(name), _config(deployment, name)
-    cookie = home / ".erlang.cookie"
-    if not cookie.exists():
-        write_private(cookie, deployment.secret("erlang-cookie"))
-        cookie.chmod(0o400)
+    config = _config(deployment, disk.name)
+    rabbitmq.erlang_home(deployment, disk.name)
     write_private(config / "erlang.cookie", deployment.secret("erlang-cookie"))  # the other copy is lost with the disk
     disks.write_start_script(disk, config)
     templates.render(
@@ -234,9 +226,7 @@ def _rabbitmq(deployment, disks, disk):
     templates.render("rabbitmq/advanced.config.in", config / "advanced.config")
     templates.render("rabbitmq/enabled_plugins.in", config / "enabled_plugins")
     templates.render("rabbitmq/fail_stop.erl", config / "fail_stop.erl")
-    templates.render(
-        "rabbitmq/definitions.json.in", config / "definitions.json",
-        **{f"{user}_HASH": password_hash(deployment.secret(f"rabbitmq-{user.lower()}")) for user in ("OPERATOR", "ADMIN", "ARMAZEM")})
+    write_private(config / "definitions.json", rabbitmq.definitions(deployment))
 
 
 def _postgres(deployment):
@@ -244,8 +234,12 @@ def _postgres(deployment):
     config = _config(deployment, "postgres")
     templates.render("postgres/postgresql.conf.in", config / "postgresql.conf", LISTEN="*", PORT=5432,
                      SHARED_BUFFERS=SHARED_BUFFERS)
-    templates.render("postgres/roles.sql.in", config / "roles.sql", PASSWORD=deployment.secret("postgres-armazem"))
-    write_private(config / "password", deployment.secret("postgres-operator"))
+    _roles(deployment)
+
+
+def _roles(deployment):
+    write_private(_config(deployment, "postgres") / "roles.sql", postgres.roles(deployment))
+    _login(deployment, "postgres", "operator", "postgres-operator")
 
 
 def write_passwd(deployment, folder):
@@ -266,11 +260,11 @@ def archive_in_container(deployment):
 
 
 def _patroni(deployment):
-    common = _config(deployment, "postgres")
-    templates.render("postgres/roles.sql.in", common / "roles.sql", PASSWORD=deployment.secret("postgres-armazem"))
-    write_passwd(deployment, common)
-    _step(deployment, "postgres", "postgres/prepare.sh", "postgres-operator")
-    _step(deployment, "etcd-password", "postgres/prepare.sh", "etcd")
+    _roles(deployment)
+    write_passwd(deployment, _config(deployment, "postgres"))
+    _login(deployment, "etcd-password", "root", "etcd")
+    for service in "postgres", "etcd-password":
+        _copy(deployment, service, "postgres/prepare.sh")
     write_guard(_config(deployment, "etcd-password"))
     _copy(deployment, "etcd", "health.sh")
     for name in (*ETCD, LOCKS):

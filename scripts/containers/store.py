@@ -24,7 +24,8 @@ class Store:
 
     def logged_in(self, user: str) -> list[str]:
         """The password comes from a file, so that Docker does not show it."""
-        login = f"export PGHOST={self.host} PGUSER={user} PGCONNECT_TIMEOUT=10 PGPASSWORD=$(cat /run/password); "
+        account = self.deployment.account(user)
+        login = f"export PGHOST={self.host} PGUSER={account} PGCONNECT_TIMEOUT=10 PGPASSWORD=$(cat /run/password); "
         mounts = {self.deployment.data / "secrets" / f"postgres-{user}": "/run/password"}
         return tools.command(self.deployment, self.image, mounts=mounts, prelude=login)
 

@@ -2,28 +2,34 @@
 
 from __future__ import annotations
 
-import base64
 import contextlib
 import fcntl
-import http.client
 import json
 import os
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from cluster import backup, page_risks, redundancy, spare_standby
+from cluster import backup, page_risks, rabbitmq, redis, redundancy, spare_standby
 from cluster.archive import state as archive_state
 from cluster.armazem import write_config
 from cluster.dumps import Server
-from cluster.ports import LOOPBACK
+from cluster.password_change import PasswordChange
 from cluster.status import print_conditions
-from containers import outdated, render, store, tools
+from containers import outdated, render, renewal, store, tools
 from containers.archive import Tool, running_store
-from containers.compose import Compose
+from containers.compose import Compose, docker
 from containers.diagnosis import Container
 from containers.layout import ONE_SHOTS, PATRONI, RABBITMQ, REDIS, STORES, Deployment
 from containers.starting import bring_up
 from first_start.state import FirstStart
+
+# It runs in the container of a node, with that node's login. The host cannot reach etcd.
+ASK_ETCD = """import json, pathlib, sys; from guard.node import Node
+print(json.dumps(Node(pathlib.Path("patroni.yml"), sys.argv[1]).own_etcd.ask(*json.load(sys.stdin))))"""
+# Patroni reads its file again, and start-node.sh starts a new guard.
+RELOAD_NODE = """for process in /proc/[0-9]*; do case $(tr '\\0' ' ' <$process/cmdline) in
+  "python3 patroni_node.py "*) kill -HUP ${process#/proc/} ;; "python3 -B -m guard "*) kill ${process#/proc/} ;;
+esac; done"""
 
 
 def ask_doctor(deployment: Deployment) -> list[redundancy.Risk]:
@@ -63,7 +69,8 @@ class Containers:
     workers_remedy = "start the system first"
 
     def __init__(self, deployment: Deployment) -> None:
-        self.deployment = deployment
+        self.deployment = self.folder = deployment
+        self.has_patroni = deployment.choices.store == "patroni"
         self.composer = Compose(deployment.variables())
 
     def running_services(self) -> set[str]:
@@ -110,15 +117,34 @@ class Containers:
 
     def ask_broker(self, method: str, path: str, body: object = None) -> Any:
         """It asks at the published port of RabbitMQ's console."""
-        login = base64.b64encode(f"operator:{self.deployment.secret('rabbitmq-operator')}".encode()).decode()
-        connection = http.client.HTTPConnection(LOOPBACK, self.deployment.choices.rabbitmq_console, timeout=10)
-        with contextlib.closing(connection):
-            text = None if body is None else json.dumps(body)
-            connection.request(method, f"/api{path}", text, {"Authorization": f"Basic {login}"})
-            response = connection.getresponse()
-            if response.status >= 300:
-                raise OSError(f"management API: {response.status}")
-            return json.loads(response.read() or "null")
+        return rabbitmq.ask_management(self.deployment.choices.rabbitmq_console, self.folder, method, path, body, 10)
+
+    def inside(self, service: str, *command: str, given: str = "") -> str:
+        container = next(one["id"] for one in self.composer.containers() if one["service"] == service)
+        return str(docker("exec", "--interactive", "--workdir=/etc/armazem", container, *command, given=given))
+
+    def evaluate_on_broker(self, erlang: str) -> None:
+        self.inside(RABBITMQ[0], "rabbitmqctl", "eval", given=erlang)
+
+    def ask_etcd(self, path: str, body: dict[str, Any]) -> Any:
+        command = "python3", "-Bc", ASK_ETCD, f"{self.deployment.address(181)}:2379"
+        return json.loads(self.inside(PATRONI[0], *command, given=json.dumps([path, body])))
+
+    def use_passwords(self, change: PasswordChange) -> None:
+        """The servers take the new files at once, so only APIs and workers are noted as outdated."""
+        processes = [one for one in self.composer.containers() if one["service"] in outdated.PROCESSES]
+        outdated.amend(
+            self.deployment, outdated.of_runs(self.deployment, processes, outdated.of_files(self.deployment))
+        )
+        render.render(self.deployment)
+        commands = [["AUTH", "operator", change.secret("redis-operator")], *redis.password_commands(change)]
+        for name in REDIS:
+            said = self.inside(name, "redis-cli", given="".join(f"{' '.join(words)}\n" for words in commands))
+            if len(said.split()) != len(commands) or not all(word == "OK" or word.isdigit() for word in said.split()):
+                raise RuntimeError(f"{name} has not taken its passwords: {said.strip()}")
+        for name in PATRONI * self.has_patroni:
+            self.inside(name, "sh", "-c", RELOAD_NODE)
+        renewal.apply(self.deployment, self.composer)
 
     def running(self) -> set[str]:
         return self.running_services() & {"api", "worker"}
@@ -131,15 +157,19 @@ class Containers:
         return [*command, "armazem", "migrate", "--config", "/run/armazem.toml"], dict(os.environ)
 
     @contextlib.contextmanager
-    def restoring(self, with_queue: bool) -> Iterator[None]:
-        """Starts only what it needs, because the data that is replaced may keep the other parts from starting."""
+    def locked(self) -> Iterator[None]:
         with open(self.deployment.data / "restore.lock", "w") as lock:
             try:
                 fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:
-                raise RuntimeError(
-                    f"another restore of {self.deployment.data} is under way; wait for its end."
-                ) from None
+                other = f"another restore of {self.deployment.data}, or a change of its passwords,"
+                raise RuntimeError(f"{other} is under way; wait for its end.") from None
+            yield
+
+    @contextlib.contextmanager
+    def restoring(self, with_queue: bool) -> Iterator[None]:
+        """Starts only what it needs, because the data that is replaced may keep the other parts from starting."""
+        with self.locked():
             services = [*STORES[self.deployment.choices.store], "haproxy", *RABBITMQ * with_queue]
             bring_up(self.deployment, self.composer, services, services)
             yield

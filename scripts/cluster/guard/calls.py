@@ -1,4 +1,4 @@
-"""Calls to the HTTP interfaces of Patroni and etcd. An address is HOST:PORT. Every failure is an OSError."""
+"""Calls to HTTP interfaces, such as those of Patroni and etcd. An address is HOST:PORT. Every failure is an OSError."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ CALL_SECONDS = 5
 
 def request(address: str, method: str, path: str, body: Any, authorization: str, seconds: float) -> tuple[int, bytes]:
     headers = {"Authorization": authorization} if authorization else {}
+    headers |= {} if body is None else {"Content-Type": "application/json"}
     with contextlib.closing(http.client.HTTPConnection(address, timeout=seconds)) as connection:
         try:
             connection.request(method, path, None if body is None else json.dumps(body), headers)
@@ -57,10 +58,10 @@ def ask_etcd(address: str, path: str, body: dict[str, Any], token: str, seconds:
     return answer
 
 
-def log_in_to_etcd(address: str, password: str, seconds: float) -> str:
+def log_in_to_etcd(address: str, password: str, seconds: float, user: str = "root") -> str:
     """The token for `ask_etcd`. Empty if an interrupted first start has not set the password yet."""
     try:
-        return ask_etcd(address, "auth/authenticate", {"name": "root", "password": password}, "", seconds)["token"]
+        return ask_etcd(address, "auth/authenticate", {"name": user, "password": password}, "", seconds)["token"]
     except OSError as error:
         if "authentication is not enabled" in str(error):
             return ""
@@ -70,9 +71,10 @@ def log_in_to_etcd(address: str, password: str, seconds: float) -> str:
 class Etcd:
     """One node of etcd. Any thread may call it."""
 
-    def __init__(self, address: str, password: str) -> None:
+    def __init__(self, address: str, password: str, user: str = "root") -> None:
         self.address = address
         self.password = password
+        self.user = user
         self.token = ""  # It is kept, because each login is a write to etcd's log.
 
     def ask(self, path: str, body: dict[str, Any], seconds: float = CALL_SECONDS) -> Any:
@@ -82,7 +84,7 @@ class Etcd:
             except OSError as error:
                 if not any(text in str(error) for text in ("invalid auth token", "revision of auth store is old")):
                     raise
-        self.token = log_in_to_etcd(self.address, self.password, seconds)
+        self.token = log_in_to_etcd(self.address, self.password, seconds, self.user)
         return ask_etcd(self.address, path, body, self.token, seconds)
 
     def read(self, key: str, seconds: float = CALL_SECONDS) -> tuple[str, str] | None:

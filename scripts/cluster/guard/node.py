@@ -23,8 +23,9 @@ class Node:
         rest, etcd, postgres = config["restapi"], config["etcd3"], config["postgresql"]
         self.name: str = config["name"]
         self.patroni = Patroni(rest["connect_address"], rest["authentication"]["password"])
-        self.own_etcd = Etcd(own_etcd, etcd["password"])
-        self.other_etcd = [Etcd(host, etcd["password"]) for host in etcd["hosts"].split(",") if host != own_etcd]
+        login = etcd["password"], etcd["username"]
+        self.own_etcd = Etcd(own_etcd, *login)
+        self.other_etcd = [Etcd(host, *login) for host in etcd["hosts"].split(",") if host != own_etcd]
         self.database = Path(postgres["data_dir"])
         self.programs = Path(postgres["bin_dir"])
         self._address: str = postgres["connect_address"]

@@ -20,7 +20,7 @@ from cluster.archive import times
 from cluster.archive.options import ARCHIVE
 from cluster.cluster import StartFailed, require_ports
 from cluster.component import ComponentFailed, program
-from cluster.machines import bundles, day_two, service
+from cluster.machines import bundles, day_two, password_turns, service
 from cluster.machines.hosts import FLOATING_ADDRESS
 from cluster.machines.machine import Machine
 from cluster.machines.serving import USER
@@ -54,6 +54,7 @@ def parse(arguments: list[str]) -> argparse.Namespace:
     bundle = action("bundle", "make a bundle for each machine in a file")
     bundle.add_argument("file", type=path)
     bundle.add_argument("--out", type=path, metavar="FOLDER", help="default: 'bundles' beside the file")
+    bundle.add_argument("--new-passwords", action="store_true", help="the machines change to them once all have theirs")
     start = action("start", "start this machine's part, or give it a new bundle, and wait until it is healthy")
     start.add_argument("bundle", type=path, nargs="?", help="default: the last one")
     restart = action(
@@ -90,7 +91,7 @@ def parse(arguments: list[str]) -> argparse.Namespace:
 
 def make_bundles(options: argparse.Namespace) -> int:
     out = options.out or options.file.parent / "bundles"
-    for host, file in bundles.make(options.file, out):
+    for host, file in bundles.make(options.file, out, options.new_passwords):
         print(f"  {file}  for {host.address}")
     print("Copy each bundle to its machine, and run there: sudo armazem-cluster start NAME.bundle")
     print(f"Keep {out} safe: it has all passwords, and later bundles need it.")
@@ -122,6 +123,9 @@ def check_new_settings(machine: Machine) -> None:
         machine.address.require_free()
     if (DATA / "pids").exists() and settings.is_complete() and settings.archive().url != earlier.get(ARCHIVE):
         machine.check_archive()
+    if settings.brings_new_passwords():
+        password_turns.require_fit_for_new(settings)
+        Machine.installed(DATA).require_current_servers("armazem-cluster restart.")
 
 
 def start(options: argparse.Namespace) -> int:
@@ -158,10 +162,13 @@ def run_job(options: argparse.Namespace) -> int:
     try:
         with machine.locked():
             machine.connect(options.wait, commands.say)
-            with Progress(progress_rows(machine, wanted - {"link"})) as progress:
-                machine.bring_up(wanted, progress)
-                if options.restart_servers:
-                    machine.restart_outdated_servers(progress)
+            try:
+                with Progress(progress_rows(machine, wanted - {"link"})) as progress:
+                    machine.bring_up(wanted, progress)
+                    if options.restart_servers:
+                        machine.restart_outdated_servers(progress)
+            finally:  # A server that has missed a step may need it for its start.
+                day_two.continue_password_change(machine)
             if options.enable_checksums:
                 checksums.enable(machine, commands.say)
         if not settings.held():

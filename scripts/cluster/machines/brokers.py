@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import http.client
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -126,7 +125,7 @@ class Brokers(RabbitMQTier):
 
     def unfit_for_queues(self) -> str | None:
         """A new queue gets a member on each running node. A node that is still booting counts, but crashes it."""
-        with contextlib.suppress(OSError, ValueError, http.client.HTTPException):
+        with contextlib.suppress(OSError, ValueError):
             queues = self.own.api("GET", f"/queues/{VHOST}?columns=type")
             if any(queue.get("type") == "quorum" for queue in queues):
                 return None

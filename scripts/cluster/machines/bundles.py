@@ -28,18 +28,16 @@ from cluster.machines import client_proxy
 from cluster.machines import plan as plans
 from cluster.machines.certificates import Authority
 from cluster.machines.hosts import FLOATING_ADDRESS, Host
+from cluster.password_change import OF_PROCESSES, OF_SERVERS
 from cluster.settings import DataDirectory, write_private
 from first_start.check import PREFIX
 
 FORMAT = 1
-OF_PROCESSES = ("postgres-armazem", "rabbitmq-armazem", "redis-armazem")
-OF_SERVERS = (
-    *("postgres-operator", "postgres-replication", "patroni", "etcd"),
-    *("rabbitmq-operator", "rabbitmq-admin", "erlang-cookie", "redis-operator", "redis-replication"),
-)
 AUTHORITY, LINK, FRONT, KEYS = "ca.pem", "link.pem", "front.pem", "keys.jsonl"
 PASSWORD = "redis.password"
-OWN_KEY = "own-api-key"
+# In 0.6.0, each of the first also set the second. Later bundles name both, so that the two can be told apart.
+ONCE_COUPLED = {"store-timeout": "redis-store-timeout", "script-time": "script-time-between-commands"}
+OWN_KEY, OWN_KEYS = "own-api-key", "own-keys.jsonl"
 
 
 @dataclass
@@ -58,6 +56,9 @@ class Bundle:
     def host(self) -> Host:
         return next(host for host in self.hosts if host.name == self.name)
 
+    def passwords(self) -> dict[str, str]:
+        return {name: secret for name, secret in self.secrets.items() if name != OWN_KEY}
+
     def text(self) -> str:
         return json.dumps({"format": FORMAT, **asdict(self)}, indent=1) + "\n"
 
@@ -67,7 +68,9 @@ class Bundle:
             fields = json.loads(file.read_bytes())
             written_as = fields.pop("format")
             if written_as == FORMAT:
-                fields["values"] = operator_settings.migrated(fields["values"], FLOATING_ADDRESS)
+                values = operator_settings.migrated(fields["values"], FLOATING_ADDRESS)
+                fields["values"] = {second: values[first] for first, second in ONCE_COUPLED.items() if first in values}
+                fields["values"] |= values
                 return cls(**{**fields, "hosts": [Host(**host) for host in fields["hosts"]]})
         except OSError as error:
             raise ValueError(f"{file} cannot be read: {error.strerror}.") from None
@@ -86,7 +89,7 @@ def create_key(keys: Path, shown: Path, *options: str) -> None:
 
 def api_keys(folder: DataDirectory, plan: plans.Plan) -> str:
     """The operator's, and one for the console's figures and the check of the first start."""
-    own, keys = folder.directory("secrets") / "own-keys.jsonl", Path(plan.values.get("keys", folder.data / KEYS))
+    own, keys = folder.directory("secrets") / OWN_KEYS, Path(plan.values.get("keys", folder.data / KEYS))
     if not own.with_name(OWN_KEY).exists():
         scopes = "--allow", "metrics", "--scope", f"read,write,delete:{PREFIX}"
         create_key(own, own.with_name(OWN_KEY), *scopes, "--note", "the cluster itself")
@@ -106,12 +109,15 @@ def earlier_numbers(out: Path) -> dict[str, int]:
         return {}
 
 
-def make(file: Path, out: Path) -> list[tuple[Host, Path]]:
+def make(file: Path, out: Path, new_passwords: bool = False) -> list[tuple[Host, Path]]:
     before = earlier_numbers(out)
     plan = plans.read(file, before)
     out.mkdir(mode=0o700, parents=True, exist_ok=True)
     write_private(out / "numbers.json", json.dumps({host.name: host.number for host in plan.hosts}))
     folder = DataDirectory(out)
+    if new_passwords:  # Each is made again at its first use.
+        for name in OWN_KEY, OWN_KEYS, *OF_PROCESSES, *OF_SERVERS:
+            (folder.directory("secrets") / name).unlink(missing_ok=True)
     authority = Authority(folder.directory("secrets"))
     write_private(out / AUTHORITY, authority.certificate())
     write_private(out / "haproxy.cfg", client_proxy.configuration(plan))
@@ -119,6 +125,7 @@ def make(file: Path, out: Path) -> list[tuple[Host, Path]]:
     if password_file := plan.values.get(operator_settings.PASSWORD_FILE):
         shared[PASSWORD] = operator_settings.password_in(Path(password_file))
     values = {name: value for name, value in plan.values.items() if name not in operator_settings.FILES}
+    values = {second: "auto" for first, second in ONCE_COUPLED.items() if first in values} | values
     made, now = [], time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime())
     for host in plan.hosts:
         files = {**shared, LINK: authority.for_link(host)}

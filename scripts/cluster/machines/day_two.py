@@ -9,13 +9,13 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from cluster import commands, dumps, status
+from cluster import commands, dumps, passwords, status
 from cluster.archive import restoring
 from cluster.archive import state as archive_state
 from cluster.archive.tool import PastState, Tool
 from cluster.backup import StillServing
 from cluster.dumps import Server
-from cluster.machines import floating_address
+from cluster.machines import floating_address, password_turns
 from cluster.machines.hosts import Host
 from cluster.machines.link import why_not
 from cluster.machines.machine import Machine
@@ -130,6 +130,11 @@ class Machines(Processes):
                     "On every machine, first run: armazem-cluster stop api worker"
                 )
 
+    def restart_outdated_processes(self) -> None:
+        if self.machine.settings.host.has_servers:
+            self.machine.migrate.write_settings()
+        self.machine.renew(lambda *_: None, new_program=False)
+
     def start_workers(self) -> None:
         self.machine.start("worker")
 
@@ -139,6 +144,11 @@ class Machines(Processes):
         # Machines whose first start is not complete keep setting the database up, which would fail the swap.
         with self.machine.store.turn():
             yield
+
+
+def continue_password_change(machine: Machine) -> None:
+    while turn := password_turns.turn_of(machine.settings):
+        passwords.take_step(Machines(machine), turn.change, turn.changes_users)
 
 
 def restore_from_archive(machine: Machine, at: float | None) -> None:

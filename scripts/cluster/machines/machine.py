@@ -14,6 +14,7 @@ from cluster.archive.tool import Tool
 from cluster.armazem import Process
 from cluster.cluster import PROCESSES, Cluster, StartFailed
 from cluster.component import ComponentFailed, Tier
+from cluster.machines import password_turns
 from cluster.machines.brokers import Brokers
 from cluster.machines.cache import Cache
 from cluster.machines.floating_address import FloatingAddress
@@ -78,6 +79,7 @@ class Machine(Cluster):
         name = self.settings.host.name
         remedy = f"Run on {name}: armazem-cluster restart"
         risks = redundancy.of_configuration(self.differences, remedy, f"configuration of {name}")
+        risks += password_turns.risks(self.settings)
         return risks + self.store.left_to_operator() + self.settings.front.risks("Make new bundles, and start them")
 
     def connect(self, seconds: float, say: Callable[[str], None]) -> None:
@@ -185,8 +187,8 @@ class Machine(Cluster):
                 names.add(self.brokers.own.name)
             if not self.store.own.guard.running():
                 names.add(self.store.own.name)
-        if thoroughly and self.settings.renewal():
-            names.add(self.link.name)  # Every job renews.
+        if thoroughly and (self.settings.renewal() or password_turns.turn_of(self.settings)):
+            names.add(self.link.name)  # Every job renews, and takes its turn.
         return names - self.settings.held()
 
     def facts(self) -> Facts:
@@ -203,4 +205,6 @@ class Machine(Cluster):
             free_bytes=free_bytes,
             processes=[part.name for part in (self.api, self.worker) if part.running()],
             bundle_made_at=self.settings.bundle.made_at,
+            passwords=password_turns.digest(self.settings),
+            password_steps=password_turns.steps_of(self.settings),
         )

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
-import http.client
 import json
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
@@ -11,6 +9,7 @@ from typing import Any, TypedDict, TypeVar
 
 from cluster.component import Component
 from cluster.daemon import Daemon
+from cluster.guard import calls
 from cluster.machines.hosts import Host
 from cluster.machines.link import why_not
 from cluster.machines.settings import MachineSettings
@@ -28,17 +27,17 @@ class Facts(TypedDict):
     free_bytes: int  # on PostgreSQL's disk
     processes: list[str]  # its API and its worker, if they run
     bundle_made_at: str
+    passwords: str  # a digest of those in its bundle
+    password_steps: int  # how many steps towards them it has completed
 
 
 def ask(host: Host, path: str, seconds: float) -> Any:
     """None if there is no answer."""
-    with contextlib.closing(http.client.HTTPConnection(LOOPBACK, host.report_port, timeout=seconds)) as connection:
-        try:
-            connection.request("GET", path)
-            answer = connection.getresponse()
-            return json.loads(answer.read()) if answer.status == 200 else None
-        except (OSError, ValueError, http.client.HTTPException):
-            return None
+    try:
+        status, answer = calls.request(f"{LOOPBACK}:{host.report_port}", "GET", path, None, "", seconds)
+        return json.loads(answer) if status == 200 else None
+    except (OSError, ValueError):
+        return None
 
 
 class Elsewhere(Daemon):

@@ -6,7 +6,6 @@ other machines with servers are used while it is unavailable.
 
 from __future__ import annotations
 
-import http.client
 import os
 import pwd
 from collections.abc import Iterator
@@ -127,7 +126,7 @@ class Balancer(ReloadedHAProxy, HAProxy):
         """The API must start even if the broker or the store is unavailable."""
         try:
             self.servers()
-        except (OSError, http.client.HTTPException) as error:
+        except OSError as error:
             return f"port {self.stats_port}: {error}"
         return None
 

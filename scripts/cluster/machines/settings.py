@@ -15,6 +15,7 @@ from cluster.front import is_own_address
 from cluster.guard.archive.repository import SETTINGS_FILE, Place
 from cluster.machines.bundles import AUTHORITY, FRONT, KEYS, OWN_KEY, Bundle
 from cluster.machines.hosts import FLOATING_ADDRESS, PORTS, SERVERS, Host
+from cluster.password_change import PasswordChange
 from cluster.settings import BUNDLE, Choices, Settings, write_private
 from first_start.state import FirstStart
 
@@ -46,7 +47,7 @@ class MachineSettings(Settings):
     def server(self, number: int) -> Host:
         return next(host for host in self.bundle.hosts if host.number == number)
 
-    def secret(self, name: str) -> str:
+    def stored_secret(self, name: str) -> str:
         return self.bundle.secrets[name]
 
     def archive(self) -> Place:
@@ -90,11 +91,19 @@ class MachineSettings(Settings):
                 "An older one could bring revoked keys back; make the bundles again."
             )
 
+    def brings_new_passwords(self) -> bool:
+        return (self.data / BUNDLE).exists() and Bundle.read(self.data / BUNDLE).passwords() != self.bundle.passwords()
+
     def install(self) -> None:
         self.make_directories()
         if not (self.data / BUNDLE).exists():
             FirstStart(self.data).begin()
-        for folder, files in ("bundle", self.bundle.files), ("secrets", self.bundle.secrets):
+        if self.brings_new_passwords():
+            in_use = MachineSettings.installed(self.data)
+            old = {name: in_use.secret(name) for name in self.bundle.passwords()}
+            self.record(PasswordChange(old, self.bundle.passwords()))
+        secrets = {name: self.secret(name) for name in self.bundle.secrets}
+        for folder, files in ("bundle", self.bundle.files), ("secrets", secrets):
             for name, text in files.items():
                 write_private(self.directory(folder) / Path(name).name, text)
         write_private(self.data / BUNDLE, self.bundle.text())

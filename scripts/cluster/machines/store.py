@@ -8,11 +8,11 @@ import select
 import subprocess
 from collections.abc import Iterator
 
-from cluster import templates
 from cluster.machines.peers import Peers, placed
 from cluster.machines.reloading import POLL_SECONDS
 from cluster.machines.settings import MachineSettings
 from cluster.patroni import NODES, Etcd, PatroniNode, PatroniTier
+from cluster.postgres import roles
 from cluster.waiting import until_well
 
 SETUP_SECONDS = 300
@@ -82,8 +82,7 @@ class Store(PatroniTier):
     def form(self) -> None:
         self.update()
         if not self.settings.is_complete():
-            roles = templates.text("postgres/roles.sql.in", PASSWORD=self.settings.secret("postgres-armazem"))
-            self.require_primary().sql(TURN + roles)
+            self.require_primary().sql(TURN + roles(self.settings))
 
     @contextlib.contextmanager
     def turn(self) -> Iterator[None]:

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster import Cluster, etcd_members, redundancy_checks
+from cluster import Cluster, redundancy_checks
 from cluster.patroni import call
 from cluster.ports import LOOPBACK
 from cluster.settings import ROOT
@@ -136,17 +136,16 @@ def test_a_broker_without_the_user_of_the_check_is_unknown(cluster: Cluster) -> 
 
 def test_etcd_with_an_alarm(cluster: Cluster) -> None:
     sql = cluster.tiers["sql"]
-    port = sql.etcd[0].port
-    token = etcd_members.log_in(port, cluster.settings.secret("etcd"))
-    member = etcd_members.ask(port, "cluster/member/list", {}, token)["members"][0]["ID"]
+    etcd = sql.etcd[0].client()
+    member = etcd.ask("cluster/member/list", {})["members"][0]["ID"]
     alarm = {"memberID": member, "alarm": "NOSPACE"}
     for node in sql.servers:
         node.guard.stop(signal.SIGKILL)  # It would clear the alarm.
-    etcd_members.ask(port, "maintenance/alarm", alarm | {"action": "ACTIVATE"}, token)
+    etcd.ask("maintenance/alarm", alarm | {"action": "ACTIVATE"})
     try:
         assert_degraded(cluster, "etcd", "the alarm NOSPACE", "etcdctl alarm disarm")
     finally:
-        etcd_members.ask(port, "maintenance/alarm", alarm | {"action": "DEACTIVATE"}, token)
+        etcd.ask("maintenance/alarm", alarm | {"action": "DEACTIVATE"})
         cluster.start("sql")
     await_repair(cluster, "etcd")
 

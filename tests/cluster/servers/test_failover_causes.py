@@ -8,7 +8,6 @@ import subprocess
 import pytest
 
 from cluster import Cluster
-from cluster.etcd_members import ask, log_in
 from cluster.guard.node import LEADER_KEY
 from cluster.patroni import call
 from support import disks
@@ -55,10 +54,9 @@ def change_settings(sql, **settings):
 
 
 def lease(sql):
-    port = sql.etcd[0].port
-    token = log_in(port, sql.settings.secret("etcd"))
-    keys = ask(port, "kv/range", {"key": base64.b64encode(LEADER_KEY.encode()).decode()}, token).get("kvs")
-    return ask(port, "lease/timetolive", {"ID": keys[0]["lease"]}, token) if keys else {}
+    etcd = sql.etcd[0].client()
+    keys = etcd.ask("kv/range", {"key": base64.b64encode(LEADER_KEY.encode()).decode()}, 10).get("kvs")
+    return etcd.ask("lease/timetolive", {"ID": keys[0]["lease"]}, 10) if keys else {}
 
 
 def assert_takes_over(sql, standby):

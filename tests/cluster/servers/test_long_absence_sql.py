@@ -14,7 +14,6 @@ import pytest
 import yaml
 
 from cluster import Cluster
-from cluster.etcd_members import ask, log_in
 from cluster.patroni import call
 from cluster.settings import ROOT
 from support.wait import until
@@ -179,14 +178,14 @@ def test_a_cluster_of_an_earlier_version_gets_the_new_settings(cluster, sql):
 
 
 def ask_etcd(node, path, body):
-    return ask(node.port, path, body, log_in(node.port, node.settings.secret("etcd")))
+    return node.client().ask(path, body, 10)
 
 
 def put(node, count, size):
     """Returns the last revision."""
-    token = log_in(node.port, node.settings.secret("etcd"))
+    etcd = node.client()
     body = {"key": base64.b64encode(b"/filler").decode(), "value": base64.b64encode(bytes(size)).decode()}
-    return [ask(node.port, "kv/put", body, token)["header"]["revision"] for _ in range(count)][-1]
+    return [etcd.ask("kv/put", body, 10)["header"]["revision"] for _ in range(count)][-1]
 
 
 def test_a_start_compacts_etcd_and_clears_its_alarm(cluster, sql):

@@ -152,3 +152,9 @@ def test_every_start_gives_its_retention_to_the_replay_of_dead_letters(bundle, t
     with pytest.raises(KeyboardInterrupt):
         Machine(settings).connect(1, print)
     assert file.stat().st_ino == written, "the service must restart a process on a full disk, too"
+
+
+def test_a_setting_of_a_new_bundle_sets_one_time(made, tmp_path):
+    made(SETTINGS + 'store-timeout = "5s"\nscript-time = "30s"\nscript-time-between-commands = "3s"\n')
+    values = Bundle.read(tmp_path / "bundles/alfa.bundle").values
+    assert (values["redis-store-timeout"], values["script-time-between-commands"]) == ("auto", "3s")

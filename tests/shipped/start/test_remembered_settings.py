@@ -24,12 +24,22 @@ def test_containers(tmp_path):
     assert Deployment.load(tmp_path).choices.values == KEPT
 
 
+def values_of_bundle(tmp_path, saved):
+    fields = {"format": FORMAT, "name": "alfa", "hosts": [], "ports": {}, "host_names": "", "queue_when": "always"}
+    fields |= {"values": saved, "secrets": {}, "files": {}, "made_at": "2027-01-01 00:00:00 UTC"}
+    (tmp_path / "alfa.bundle").write_text(json.dumps(fields))
+    return Bundle.read(tmp_path / "alfa.bundle").values
+
+
 def test_a_bundle(tmp_path):
     address = {"floating-address": "10.0.0.9"}
-    fields = {"format": FORMAT, "name": "alfa", "hosts": [], "ports": {}, "host_names": "", "queue_when": "always"}
-    fields |= {"values": SAVED | address, "secrets": {}, "files": {}, "made_at": "2027-01-01 00:00:00 UTC"}
-    (tmp_path / "alfa.bundle").write_text(json.dumps(fields))
-    assert Bundle.read(tmp_path / "alfa.bundle").values == KEPT | address
+    assert values_of_bundle(tmp_path, SAVED | address) == KEPT | address
+
+
+def test_a_bundle_keeps_the_second_time_that_a_setting_once_set(tmp_path):
+    saved = {"store-timeout": "90s", "script-time": "30s"}
+    implied = {"redis-store-timeout": "90s", "script-time-between-commands": "30s"}
+    assert values_of_bundle(tmp_path, saved) == saved | implied
 
 
 def test_the_file_of_the_operator_is_refused_with_a_pointer_to_the_changelog(tmp_path):
