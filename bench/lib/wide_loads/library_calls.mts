@@ -11,8 +11,8 @@ async function call(method: string, given: unknown[]): Promise<void> {
   if (method === 'lock') return (await store.lock(...given)).release();
   const result = await store[method](...given);
   if (!result?.[Symbol.asyncIterator]) return;
-  if (method !== 'watch') return void await Array.fromAsync(result);
-  await result.next();
+  let step = await result.next();
+  while (!step.done && method !== 'watch') step = await result.next();
   await result.return();
 }
 
