@@ -247,7 +247,8 @@ def test_text_that_counts_as_utf_8_is_labelled_so(client: Client, key: str, char
 def test_the_charset_of_a_read_fits_its_bytes(client: Client, key: str, media: str) -> None:
     """Clients decode by the label, so a wrong one would make their next write store wrong letters."""
     declared, fitting = f"{media}; charset=iso-8859-1", f"{media}; charset=utf-8"
-    assert client.put_json(key, '"Łódź"', content_type=declared).status == 201
+    batch = json.dumps({"operations": [{"op": "put", "key": key, "value": '"Łódź"', "content_type": declared}]})
+    assert client.request("POST", "/batch", {"Content-Type": "application/json"}, batch.encode()).status == 200
     raw = client.get_raw(key)
     assert (raw.header("Content-Type"), raw.body.decode()) == (fitting, '"Łódź"')
     assert client.request("GET", f"/store?prefix={key}").json()["entries"][0]["content_type"] == fitting
