@@ -36,8 +36,6 @@ std::string memory_as_text(const Settings& settings) {
                                           : "the program, its threads and pages"},
       {settings.store == StoreKind::rocksdb ? settings.rocksdb.block_cache_bytes : 0,
        "blocks and write buffers of the store (--block-cache)"},
-      {settings.store == StoreKind::rocksdb ? settings.rocksdb.writer_page_bytes() : 0,
-       "pages of large collections that were written lately (grows with --block-cache)"},
       {4 * settings.group_commit.transaction_bytes_max,
        "values that a batch of transactions reads and writes (grows with --value-max)"},
       {budget_bytes, "requests, running commands and answers (--memory-budget)"},

@@ -372,6 +372,13 @@ constexpr Setting table[] = {
      PUT { return put_store_memory(s.block_cache_bytes, v, 8 * MiB); },
      "Memory for the store's data, index and filter blocks, including write buffers. auto: an eighth of the memory of "
      "the machine or container, but 256MiB from 1 to 2 GiB, and up to a quarter below that."},
+    {"sync", "always", "choice", for_serve,
+     PUT {
+       using std::chrono::milliseconds;
+       return put_choice(s.rocksdb.sync_interval, v, {{"always", milliseconds(0)}, {"1s", milliseconds(1000)}});
+     },
+     "When the embedded store syncs its log. `always`: before each answer. `1s`: once a second, so a power failure loses "
+     "the writes of about the last second. A killed process loses none."},
     {"commit-pipeline", "auto", "choice", for_serve,
      PUT {
        using enum CommitPipeline;

@@ -130,6 +130,9 @@ Result<void> check_server_settings(const Settings& settings) {
     return fail(ErrorCode::invalid_argument,
                 "--archive copies only the embedded store; use the tools of your database");
   }
+  if (!settings.rocksdb.syncs_each_write() && settings.store != StoreKind::rocksdb) {
+    return fail(ErrorCode::invalid_argument, "--sync 1s is only for the embedded store; leave it out");
+  }
   if (settings.restores_if_empty && settings.archive_url.empty()) {
     return fail(ErrorCode::invalid_argument, "--restore-if-empty needs --archive");
   }

@@ -22,21 +22,15 @@ def failing_syncs(server: Server, milliseconds: int = 0) -> contextlib.AbstractC
     return _injected(server, "fdatasync", f"error=EIO:delay_enter={milliseconds}ms")
 
 
-def next_numbers(server: Server, count: int) -> range:
-    """The numbers of a server's files count on from that of its newest log."""
-    first = max(int(log.stem) for log in server.data.glob("*.log"))
-    return range(first, first + count)
-
-
 def failing_log_syncs(server: Server) -> contextlib.AbstractContextManager[Callable[[], bool]]:
-    """Other files stay well, so the database can be opened again after each failure."""
-    logs = [f"--trace-path={server.data}/{number:06}.log" for number in next_numbers(server, 5000)]
-    return _injected(server, "fdatasync", "error=EIO", *logs)
+    """Each thread fails once, at the present log file. So the database opens again, by the second try at most."""
+    return _injected(server, "fdatasync", "error=EIO:when=1", f"--trace-path={max(server.data.glob('*.wal'))}")
 
 
 def failing_table_syncs(server: Server) -> contextlib.AbstractContextManager[Callable[[], bool]]:
     """Each thread fails once, at one of the first table files of a new data directory."""
-    tables = [f"--trace-path={server.data}/{number:06}.sst" for number in next_numbers(server, 100)]
+    first = max(int(log.stem) for log in server.data.glob("*.log"))  # RocksDB's numbers count on from its empty log.
+    tables = [f"--trace-path={server.data}/{number:06}.sst" for number in range(first, first + 100)]
     return _injected(server, "fdatasync", "error=EIO:when=1", *tables)
 
 

@@ -6,6 +6,7 @@
 #include <fstream>
 #include <stdexcept>
 #include <thread>
+#include <utility>
 
 namespace armazem::test {
 namespace {
@@ -20,11 +21,11 @@ std::string clean(const std::string& path) {
   return normal.has_filename() ? normal.string() : normal.parent_path().string();
 }
 
-std::string read_front(int fd, std::uint64_t size) {
-  std::string bytes(size, '\0');
+std::string read_part(int fd, std::uint64_t first, std::uint64_t end) {
+  std::string bytes(end - first, '\0');
   std::size_t done = 0;
   while (done < bytes.size()) {
-    const ssize_t got = ::pread(fd, bytes.data() + done, bytes.size() - done, static_cast<off_t>(done));
+    const ssize_t got = ::pread(fd, bytes.data() + done, bytes.size() - done, static_cast<off_t>(first + done));
     if (got <= 0) throw std::runtime_error("a file is shorter than what was written to it");
     done += static_cast<std::size_t>(got);
   }
@@ -40,13 +41,14 @@ std::uint64_t surviving(std::uint64_t unsynced, std::mt19937_64& random) {
   }
 }
 
-void lose_sectors(std::string& bytes, std::size_t from, std::mt19937_64& random) {
+void lose_sectors(std::string& bytes, std::string durable, std::mt19937_64& random) {
   const std::uint64_t lost_of_eight = random() % 9;
-  while (from < bytes.size()) {
-    const std::size_t count = std::min(sector_bytes - from % sector_bytes, bytes.size() - from);
-    if (random() % 8 < lost_of_eight) bytes.replace(from, count, count, '\0');
-    from += count;
+  const std::uint64_t size = durable.size() + surviving(bytes.size() - durable.size(), random);
+  durable.resize(bytes.size());
+  for (std::size_t at = 0; at < bytes.size(); at += sector_bytes) {
+    if (random() % 8 < lost_of_eight) bytes.replace(at, sector_bytes, durable, at, sector_bytes);
   }
+  bytes.resize(size);
 }
 
 }  // namespace
@@ -92,20 +94,10 @@ class UnreliableFileSystem::File final : public rocksdb::FSWritableFileOwnerWrap
     return FSWritableFileOwnerWrapper::Truncate(size, options, debug);
   }
   rocksdb::IOStatus Sync(const rocksdb::IOOptions&, rocksdb::IODebugContext*) override {
-    std::unique_lock lock(system_.mutex_);
-    if (name_.ends_with(".log")) {
-      ++system_.held_syncs_;
-      system_.released_.wait(lock, [this] { return system_.passing_syncs_ > 0; });
-      --system_.held_syncs_;
-      --system_.passing_syncs_;
-      // A real sync takes long, so most power cuts meet one.
-      lock.unlock();
-      std::this_thread::yield();
-      lock.lock();
-    }
+    system_.before_sync_();
+    const std::lock_guard lock(system_.mutex_);
     if (strikes(system_.sync_fault_, name_)) return rocksdb::IOStatus::IOError("the test broke the disk", name_);
     inode_->synced = inode_->written;
-    inode_->synced_size = static_cast<std::uint64_t>(::lseek(inode_->fd, 0, SEEK_END));
     return rocksdb::IOStatus::OK();
   }
   rocksdb::IOStatus Fsync(const rocksdb::IOOptions& options, rocksdb::IODebugContext* debug) override {
@@ -118,6 +110,56 @@ class UnreliableFileSystem::File final : public rocksdb::FSWritableFileOwnerWrap
   const std::string name_;
   const std::shared_ptr<Inode> inode_;
   UnreliableFileSystem& system_;
+};
+
+// It knows nothing of how the log writes, so it also fits direct writes of whole blocks.
+class UnreliableFileSystem::LogFile final : public rocksdb::FSRandomRWFileOwnerWrapper {
+ public:
+  LogFile(std::unique_ptr<rocksdb::FSRandomRWFile> target, std::string name, std::shared_ptr<Inode> inode,
+          UnreliableFileSystem& system)
+      : FSRandomRWFileOwnerWrapper(std::move(target)), name_(std::move(name)), inode_(std::move(inode)), system_(system) {}
+
+  rocksdb::IOStatus Write(std::uint64_t offset, const rocksdb::Slice& data, const rocksdb::IOOptions& options,
+                          rocksdb::IODebugContext* debug) override {
+    const std::lock_guard lock(system_.mutex_);
+    const bool fails = strikes(system_.append_fault_, name_);
+    const std::uint64_t half = offset + (data.ToStringView().find_last_not_of('\0') + 1) / 2;
+    const std::uint64_t end = fails ? std::max(offset, half / sector_bytes * sector_bytes) : offset + data.size();
+    auto status = FSRandomRWFileOwnerWrapper::Write(offset, {data.data(), end - offset}, options, debug);
+    inode_->synced = std::min(inode_->synced, offset);
+    inode_->written = std::max(inode_->written, end);
+    return fails ? rocksdb::IOStatus::NoSpace("the test filled the disk", name_) : status;
+  }
+  // It promises only what was written before it began.
+  rocksdb::IOStatus Sync(const rocksdb::IOOptions&, rocksdb::IODebugContext*) override {
+    system_.before_sync_();
+    std::unique_lock lock(system_.mutex_);
+    const std::uint64_t first = std::exchange(inode_->synced, inode_->written);
+    const std::string pending = read_part(inode_->fd, first, inode_->written);
+    if (!pending.empty() && has_synced_) {
+      ++system_.held_syncs_;
+      system_.released_.wait(lock, [this] { return system_.passing_syncs_ > 0; });
+      --system_.held_syncs_;
+      --system_.passing_syncs_;
+      // A real sync takes long, so most power cuts meet one.
+      lock.unlock();
+      std::this_thread::yield();
+      lock.lock();
+    }
+    if (strikes(system_.sync_fault_, name_)) {
+      inode_->synced = std::min(inode_->synced, first);
+      return rocksdb::IOStatus::IOError("the test broke the disk", name_);
+    }
+    inode_->durable.value().replace(first, pending.size(), pending);
+    has_synced_ = true;
+    return rocksdb::IOStatus::OK();
+  }
+
+ private:
+  const std::string name_;
+  const std::shared_ptr<Inode> inode_;
+  UnreliableFileSystem& system_;
+  bool has_synced_ = false;
 };
 
 class UnreliableFileSystem::ReadableFile final : public rocksdb::FSRandomAccessFileOwnerWrapper {
@@ -169,11 +211,12 @@ void UnreliableFileSystem::copy_as_after_power_loss(const fs::path& into, std::m
   const std::lock_guard lock(mutex_);
   fs::create_directories(into);
   for (const auto& [path, inode] : random() % 2 == 0 ? durable_ : now_) {
-    const std::uint64_t size = inode->synced + surviving(inode->written - inode->synced, random);
-    const bool is_log = path.ends_with(".log");
-    std::string bytes = read_front(inode->fd, inode->written);
-    if (is_log) lose_sectors(bytes, inode->synced, random);
-    bytes.resize(is_log ? std::max(size, inode->synced_size) : size);
+    std::string bytes = read_part(inode->fd, 0, inode->written);
+    if (inode->durable) {
+      lose_sectors(bytes, *inode->durable, random);
+    } else {
+      bytes.resize(inode->synced + surviving(inode->written - inode->synced, random));
+    }
     std::ofstream(into / fs::path(path).filename(), std::ios::binary) << bytes;
   }
 }
@@ -233,6 +276,7 @@ bool UnreliableFileSystem::strikes(Fault& fault, const std::string& name) {
 }
 
 void UnreliableFileSystem::sync_directory(const std::string& path) {
+  before_sync_();
   const std::lock_guard lock(mutex_);
   const auto is_inside = [&](const auto& entry) { return fs::path(entry.first).parent_path() == path; };
   std::erase_if(durable_, is_inside);
@@ -259,6 +303,18 @@ rocksdb::IOStatus UnreliableFileSystem::NewRandomAccessFile(const std::string& n
                                                             rocksdb::IODebugContext* debug) {
   auto status = target()->NewRandomAccessFile(name, options, file, debug);
   if (status.ok()) *file = std::make_unique<ReadableFile>(std::move(*file), clean(name), *this);
+  return status;
+}
+
+rocksdb::IOStatus UnreliableFileSystem::NewRandomRWFile(const std::string& name, const rocksdb::FileOptions& options,
+                                                        std::unique_ptr<rocksdb::FSRandomRWFile>* file,
+                                                        rocksdb::IODebugContext* debug) {
+  const std::lock_guard lock(mutex_);
+  auto status = target()->NewRandomRWFile(name, options, file, debug);
+  if (!status.ok()) return status;
+  const std::shared_ptr<Inode> inode = now_.at(clean(name));
+  if (!inode->durable) inode->durable = read_part(inode->fd, 0, inode->synced);
+  *file = std::make_unique<LogFile>(std::move(*file), clean(name), inode, *this);
   return status;
 }
 

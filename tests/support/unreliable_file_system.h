@@ -2,7 +2,7 @@
 // fault_injection_test), and that fails on command.
 //
 // Model: a file keeps what was written before its last sync, and perhaps a part of what came later. A directory keeps
-// the entries of its last sync, or all. A log is written over zeros, so it may lose any sector since its last sync.
+// the entries of its last sync, or all. A log is written in place, so each of its sectors is as at its last sync, or as now.
 // Syncs are only noted, never made: the files die with the test.
 #pragma once
 
@@ -10,10 +10,12 @@
 
 #include <condition_variable>
 #include <filesystem>
+#include <functional>
 #include <limits>
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <random>
 #include <string>
 
@@ -27,12 +29,15 @@ class UnreliableFileSystem final : public rocksdb::FileSystemWrapper {
   // Writes what a loss of power at this moment would leave of the files to a new directory `into`.
   void copy_as_after_power_loss(const std::filesystem::path& into, std::mt19937_64& random) const;
 
+  // Calls `observer` before each later sync of a file or a directory, on its thread. It may copy the files.
+  void before_each_sync(std::function<void()> observer) { before_sync_ = std::move(observer); }
+
   // The next `times` appends to files whose name ends with `suffix` write up to half and say that the disk is full.
   void fail_appends(const std::string& suffix, int times);
   // The next `times` syncs of such files fail as a disk does that is broken.
   void fail_syncs(const std::string& suffix, int times);
 
-  // Syncs of logs wait from now on, until they are released. One that waits can still be made to fail.
+  // Syncs of frames of the log wait from now on, until they are released. One that waits can still be made to fail.
   void hold_syncs();
   void release_syncs(int count = std::numeric_limits<int>::max());
   [[nodiscard]] int held_syncs() const;
@@ -49,6 +54,9 @@ class UnreliableFileSystem final : public rocksdb::FileSystemWrapper {
   rocksdb::IOStatus NewRandomAccessFile(const std::string& name, const rocksdb::FileOptions& options,
                                         std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
                                         rocksdb::IODebugContext* debug) override;
+  rocksdb::IOStatus NewRandomRWFile(const std::string& name, const rocksdb::FileOptions& options,
+                                    std::unique_ptr<rocksdb::FSRandomRWFile>* file,
+                                    rocksdb::IODebugContext* debug) override;
   rocksdb::IOStatus NewDirectory(const std::string& name, const rocksdb::IOOptions& options,
                                  std::unique_ptr<rocksdb::FSDirectory>* directory,
                                  rocksdb::IODebugContext* debug) override;
@@ -59,6 +67,7 @@ class UnreliableFileSystem final : public rocksdb::FileSystemWrapper {
 
  private:
   class File;
+  class LogFile;
   class ReadableFile;
   class Directory;
 
@@ -71,7 +80,7 @@ class UnreliableFileSystem final : public rocksdb::FileSystemWrapper {
     const int fd;
     std::uint64_t written = 0;
     std::uint64_t synced = 0;
-    std::uint64_t synced_size = 0;  // It includes the zeros after the content of a log.
+    std::optional<std::string> durable;  // A file that is written in place has this content, and is the same up to `synced`.
   };
   struct Fault {
     std::string suffix;
@@ -82,6 +91,7 @@ class UnreliableFileSystem final : public rocksdb::FileSystemWrapper {
   static bool strikes(Fault& fault, const std::string& name);
   void wait_if_held(const std::string& name);
 
+  std::function<void()> before_sync_ = [] {};
   mutable std::mutex mutex_;  // guards all below, and all inodes
   std::map<std::string, std::shared_ptr<Inode>> now_;      // by path: as the running process sees it
   std::map<std::string, std::shared_ptr<Inode>> durable_;  // by path: as of the last sync of each directory

@@ -19,14 +19,21 @@ armazem_layer(rocksdb
     examination.cc
     hash_memtable.cc
     held_files.cc
-    hot_records.cc
     info_log.cc
     known_logs.cc
+    log/batch.cc
+    log/edits.cc
+    log/file_writer.cc
+    log/frames.cc
+    log/history.cc
+    log/log.cc
+    log/replay.cc
     log_checker.cc
     log_files.cc
-    log_reader.cc
     new_directory.cc
     noted_time.cc
+    old_changes.cc
+    opening.cc
     range_removals.cc
     reclaimer.cc
     record_codec.cc
@@ -38,7 +45,10 @@ armazem_layer(rocksdb
     sweep/burial.cc
     sweep/eviction.cc
     sweep/record_sweep.cc
-    synced_mark.cc
+    table/entry_set.cc
+    table/overlay.cc
+    table/record_table.cc
+    table/write_back.cc
     write/footprint.cc
     write/footprint_meter.cc
     write/record_writer.cc
@@ -47,9 +57,8 @@ armazem_layer(rocksdb
     write/reserve_writes.cc
     write/stager.cc
     write/stored_keys.cc
-    write/writer_pages.cc
   USES armazem_ports armazem_io
-  PRIVATE_USES armazem_collections armazem_files armazem_message_codec armazem_rocksdb_driver)
+  PRIVATE_USES armazem_collections armazem_files armazem_message_codec armazem_rocksdb_driver PkgConfig::ARMAZEM_ISAL)
 
 armazem_test(reserve_rules_test
   LABEL unit
@@ -70,3 +79,8 @@ armazem_test(hash_memtable_test
   LABEL unit
   SOURCES hash_memtable_test.cc
   USES armazem_rocksdb armazem_rocksdb_driver)
+
+armazem_test(record_table_test
+  LABEL unit
+  SOURCES log/edits_test.cc table/record_table_test.cc
+  USES armazem_rocksdb)

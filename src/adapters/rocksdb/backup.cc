@@ -21,7 +21,7 @@ Result<std::unique_ptr<Engine>> open_source(const RocksdbOptions& options) {
   const auto files = hold_files(options.path);
   if (!files) return fail(files.error());
   auto source = std::make_unique<Engine>(options, *files);
-  const Result<bool> unfinished = open_and_check(options.path, *source);
+  const Result<bool> unfinished = open_and_check(options.path, *source, Replay::in_memory);
   if (!unfinished) return fail(unfinished.error());
   if (*unfinished) return unfit_directory(options.path, "holds no Armazém database");
   return source;
@@ -29,8 +29,8 @@ Result<std::unique_ptr<Engine>> open_source(const RocksdbOptions& options) {
 
 // Whether the key was written again after its tombstone.
 bool is_hidden(const Engine& source, const rocksdb::Slice& key) {
-  rocksdb::PinnableSlice record;
-  return source.db->Get(rocksdb::ReadOptions(), source.records(), key, &record).ok();
+  std::string record;
+  return source.find_in(records_at, key.ToStringView(), record).ok();
 }
 
 rocksdb::Status copy_family(const Engine& source, FamilyIndex family, UnloggedWriter& target, BackupReport& report) {
@@ -38,7 +38,8 @@ rocksdb::Status copy_family(const Engine& source, FamilyIndex family, UnloggedWr
   all.fill_cache = false;
   all.verify_checksums = true;
   all.readahead_size = std::size_t{2} << 20;
-  const std::unique_ptr<rocksdb::Iterator> from(source.db->NewIterator(all, source.families[family]));
+  const FixedMoment moment = source.write_back->fix(all_parts);
+  const std::unique_ptr<rocksdb::Iterator> from = moment.iterate(family, all);
   for (from->SeekToFirst(); from->Valid(); from->Next()) {
     if (family == tombstones_at && is_hidden(source, from->key())) continue;
     rocksdb::Status status = target.write(family, from->key().ToStringView(), from->value().ToStringView());
@@ -53,7 +54,7 @@ rocksdb::Status copy_family(const Engine& source, FamilyIndex family, UnloggedWr
 // Without the trusted time, a clock that is ahead at the first start would destroy values.
 rocksdb::Status copy_noted_time(const Engine& source, UnloggedWriter& target) {
   std::string text;
-  rocksdb::Status status = source.db->Get(rocksdb::ReadOptions(), source.meta(), clock_key, &text);
+  rocksdb::Status status = source.find_in(meta_at, clock_key, text);
   if (status.IsNotFound()) return rocksdb::Status::OK();
   if (!status.ok()) return status;
   return target.write(meta_at, clock_key, text);

@@ -33,7 +33,7 @@ void BlockCache::add_earlier_tables(rocksdb::DB& database) {
   database.GetLiveFilesMetaData(&tables);
   const MutexLock lock(mutex_);
   for (const rocksdb::LiveFileMetaData& table : tables) {
-    add_table(table.column_family_name, table.name, assumed_compression * table.size);
+    add_table(table.name, assumed_compression * table.size);
   }
   resize();
 }
@@ -49,7 +49,7 @@ void BlockCache::OnTableFileCreated(const rocksdb::TableFileCreationInfo& table)
   if (!table.status.ok()) return;
   const std::uint64_t content = table.table_properties.raw_key_size + table.table_properties.raw_value_size;
   const MutexLock lock(mutex_);
-  add_table(table.cf_name, table.file_path, content + content / 3);
+  add_table(table.file_path, content + content / 3);
   resize();
 }
 
@@ -60,9 +60,7 @@ void BlockCache::OnTableFileDeleted(const rocksdb::TableFileDeletionInfo& table)
   resize();
 }
 
-// The change log is read near its end, for which `spare_bytes` is enough.
-void BlockCache::add_table(const std::string& family, const std::string& path, std::uint64_t cached_bytes) {
-  if (family == "changes") return;
+void BlockCache::add_table(const std::string& path, std::uint64_t cached_bytes) {
   if (tables_.emplace(table_name(path), cached_bytes).second) table_bytes_ += cached_bytes;
 }
 

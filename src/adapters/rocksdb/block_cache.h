@@ -43,7 +43,7 @@ class BlockCache final : public rocksdb::EventListener {
   void OnTableFileDeleted(const rocksdb::TableFileDeletionInfo& table) override;
 
  private:
-  void add_table(const std::string& family, const std::string& path, std::uint64_t cached_bytes) REQUIRES(mutex_);
+  void add_table(const std::string& path, std::uint64_t cached_bytes) REQUIRES(mutex_);
   void resize(std::uint64_t more = 0) REQUIRES(mutex_);
 
   const std::size_t bytes_max_;

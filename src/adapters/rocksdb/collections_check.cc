@@ -17,17 +17,17 @@ namespace {
 // Feeds a TreeCheck from a database that is open for reading only, and so does not change.
 class StoredTrees {
  public:
-  StoredTrees(const Engine& engine, const TimeSource& time, Deadline deadline) noexcept
-      : engine_(engine), time_(time), deadline_(deadline) {}
+  StoredTrees(const Engine& engine, const TimeSource& time, Deadline deadline)
+      : moment_(engine.write_back->fix(all_parts)), time_(time), deadline_(deadline) {}
 
   // Returns nullopt if the time runs out.
   Result<std::optional<TreeReport>> check() {
     std::string after_pages(page_key_prefix);
     ++after_pages.back();
-    scan(engine_.records(), "", page_key_prefix, &StoredTrees::take_record);
-    scan(engine_.records(), after_pages, "", &StoredTrees::take_record);
-    scan(engine_.purge_entries(), numbered_key(place_in(Lane::release, 0)), "", &StoredTrees::take_place);
-    scan(engine_.records(), page_key_prefix, after_pages, &StoredTrees::take_page);
+    scan(records_at, "", page_key_prefix, &StoredTrees::take_record);
+    scan(records_at, after_pages, "", &StoredTrees::take_record);
+    scan(purge_at, numbered_key(place_in(Lane::release, 0)), "", &StoredTrees::take_place);
+    scan(records_at, page_key_prefix, after_pages, &StoredTrees::take_page);
     if (!status_.ok()) return fail(to_error(status_, "reading all records"));
     return is_late_ ? std::nullopt : std::optional(check_.finish());
   }
@@ -36,13 +36,13 @@ class StoredTrees {
   using Take = void (StoredTrees::*)(std::string_view key, std::string_view stored);
 
   // An empty `end` is no bound.
-  void scan(rocksdb::ColumnFamilyHandle* family, std::string_view first, std::string_view end, Take take) {
+  void scan(FamilyIndex family, std::string_view first, std::string_view end, Take take) {
     if (is_late_ || !status_.ok()) return;
     const rocksdb::Slice bound(end);
     rocksdb::ReadOptions read;
     read.fill_cache = false;
     if (!end.empty()) read.iterate_upper_bound = &bound;
-    const std::unique_ptr<rocksdb::Iterator> at(engine_.db->NewIterator(read, family));
+    const std::unique_ptr<rocksdb::Iterator> at = moment_.iterate(family, read);
     for (at->Seek(first); at->Valid() && !is_late_; at->Next()) {
       std::invoke(take, this, at->key().ToStringView(), at->value().ToStringView());
       is_late_ = deadline_.expired(time_.now());
@@ -64,7 +64,7 @@ class StoredTrees {
     check_.add_page(key, found ? found->value : std::string_view());
   }
 
-  const Engine& engine_;
+  const FixedMoment moment_;
   const TimeSource& time_;
   const Deadline deadline_;
   TreeCheck check_;
@@ -77,7 +77,7 @@ Result<std::optional<TreeReport>> check_held_files(const RocksdbOptions& options
   const auto files = hold_files(options.path);
   if (!files) return fail(files.error());
   Engine engine(options, *files);
-  const Result<bool> unfinished = open_and_check(options.path, engine);
+  const Result<bool> unfinished = open_and_check(options.path, engine, Replay::in_memory);
   if (!unfinished) return fail(unfinished.error());
   if (*unfinished) return std::optional(TreeReport());
   return StoredTrees(engine, time, deadline).check();

@@ -36,8 +36,7 @@ std::unexpected<Error> damaged_directory(const fs::path& path, const std::string
 bool harmless_before_creation(std::string_view name) {
   return name == "LOCK" || name == "IDENTITY" || name.starts_with("SYNCED") || name == "lost+found" ||
          name.starts_with("LOG") || name.starts_with("MANIFEST-") || name.starts_with("OPTIONS-") ||
-         name.ends_with(".dbtmp") || name.starts_with(known_logs_prefix) || name == unfinished_note_file ||
-         name == refused_file;
+         name.ends_with(".dbtmp") || name.starts_with(known_logs_prefix) || name == refused_file;
 }
 
 struct SilentLogger final : rocksdb::Logger {
@@ -68,6 +67,7 @@ std::unexpected<Error> not_ours(const std::string& path) {
 // From the back: `meta` answers at once for a finished database.
 bool holds_no_key(const Engine& engine) {
   return std::ranges::all_of(std::views::reverse(engine.families), [&](rocksdb::ColumnFamilyHandle* family) {
+    if (family == nullptr) return true;
     const std::unique_ptr<rocksdb::Iterator> all(engine.db->NewIterator(rocksdb::ReadOptions(), family));
     all->SeekToFirst();
     return !all->Valid() && all->status().ok();
@@ -86,6 +86,11 @@ Result<void> check_format(const std::string& path, const Engine& engine) {
                          ". Nothing was changed. Use the newer program that wrote it");
 }
 
+bool has_older_format(const Engine& engine) {
+  std::string text;
+  return !engine.find_in(meta_at, format_key, text).ok() || text != std::to_string(database_format);
+}
+
 Result<void> check_no_backup_mark(const std::string& path, const Engine& engine) {
   std::string text;
   const auto status = engine.db->Get(rocksdb::ReadOptions(), engine.meta(), backup_mark_key, &text);
@@ -102,18 +107,19 @@ bool has_file_like(const std::string& path, const Engine& engine, std::string_vi
 }
 
 // Of an open database that has `meta`.
-Result<void> check_finished_database(const std::string& path, const Engine& found) {
+Result<void> check_finished_database(const std::string& path, const Engine& found, Replay replay) {
   if (auto ours = check_format(path, found); !ours) return ours;
   if (auto finished = check_no_backup_mark(path, found); !finished) return finished;
-  // Every finished database has a log, even if it is empty. RocksDB would take a missing one for nothing written.
-  if (!has_file_like(path, found, ".log")) {
+  // The older formats have a log of RocksDB, even if it is empty. RocksDB would take a missing one for nothing written.
+  if (has_older_format(found) && !has_file_like(path, found, ".log")) {
     return damaged_directory(path, ": the database is damaged, its log file is missing (*.log)");
   }
-  if (auto whole = check_synced_mark(path, found); !whole) return whole;
-  if (!found.has(changes_at)) return {};  // format 1 has no change log
-  // The start reads the beginning of the change log, so damage there must be found here.
-  rocksdb::WriteBatch unwritten;
-  if (const auto status = stage_log_begin(found, unwritten); !status.ok()) return fail(open_error(path, status));
+  const Result<FoundLog> log = replay_log(path, found, replay);
+  if (!log) return fail(log.error());
+  for (const FoundLog::File& file : log->files) found.history->add(file.head, file.bytes);
+  if (!log->checkpoint) return {};
+  found.history->add({.number = log->highest_number + 1, .start = log->end}, 0);  // It stands for the end.
+  found.history->set_checkpoint(*log->checkpoint);
   return {};
 }
 
@@ -142,8 +148,8 @@ Result<bool> holds_database(const std::string& path) {
   for (fs::directory_iterator entry(path, error), end; !error && entry != end; entry.increment(error)) {
     const std::string name = entry->path().filename().string();
     if (name == "CURRENT") return true;
-    has_note = has_note || name.starts_with(known_logs_prefix);
-    if (name.ends_with(".sst") || name.ends_with(".log")) {
+    has_note = has_note || name.starts_with(known_logs_prefix) || number_of_log(name) != 0;
+    if (name.ends_with(".sst") || name.ends_with(".log") || number_of_log(name) != 0) {
       data = true;
     } else if (!harmless_before_creation(name)) {
       foreign = name;
@@ -174,11 +180,7 @@ Result<void> create_directory(const std::string& path) {
 }
 
 rocksdb::Status stage_format(const Engine& engine, rocksdb::WriteBatch& batch) {
-  const std::string ours = std::to_string(database_format);
-  std::string text;
-  rocksdb::Status status = engine.db->Get(rocksdb::ReadOptions(), engine.meta(), format_key, &text);
-  if (text == ours || (!status.ok() && !status.IsNotFound())) return status;
-  return batch.Put(engine.meta(), format_key, ours);
+  return batch.Put(engine.meta(), format_key, std::to_string(database_format));
 }
 
 Result<bool> prepare_directory(const RocksdbOptions& options) {
@@ -192,26 +194,30 @@ Result<bool> prepare_directory(const RocksdbOptions& options) {
 
   Engine found(options);
   if (auto unused = check_not_in_use(path, *found.env); !unused) return fail(std::move(unused.error()));
-  return open_and_check(path, found);
+  return open_and_check(path, found, Replay::check_only);
 }
 
 // Read only, without a log file of its own and without the lock: that changes no byte. It reads all of the log and
 // looks for every table, so damage is found before anything is touched. After a clean stop the log is nearly empty.
-Result<bool> open_and_check(const std::string& path, Engine& found) {
+Result<bool> open_and_check(const std::string& path, Engine& found, Replay replay) {
+  found.write_back->stop(rocksdb::Status::IOError("the database is open only for reading")).PermitUncheckedError();
   found.settings.info_log = std::make_shared<SilentLogger>();
   std::vector<std::string> existing;
   auto status = rocksdb::DB::ListColumnFamilies(found.settings, path, &existing);
   if (!status.ok())
     return fail(open_error(path, status).with_context("reading CURRENT and the MANIFEST that it names"));
-  const std::string meta = found.wanted.back().name;
-  std::erase_if(found.wanted, [&](const auto& family) { return std::ranges::count(existing, family.name) == 0; });
-  const bool has_meta = found.wanted.size() > changes_at && found.wanted.back().name == meta;
-  const bool has_others = found.wanted.size() < existing.size();
+  const auto exists = [&](FamilyIndex family) { return std::ranges::contains(existing, found.wanted[family].name); };
+  const bool has_meta = exists(records_at) && exists(purge_at) && exists(meta_at);
+  const bool has_others = std::ranges::any_of(existing, [&found](const std::string& name) {
+    return !std::ranges::contains(found.wanted, name, &rocksdb::ColumnFamilyDescriptor::name);
+  });
   if (has_others && !has_meta) return not_ours(path);
   ReplayedLogs replayed(path, found);
   rocksdb::DBOptions watched = found.settings;
   watched.wal_filter = &replayed;  // RocksDB calls it only while it opens.
-  status = rocksdb::DB::OpenForReadOnly(watched, path, found.wanted, &found.families, OpenedInto(found.db));
+  status = found.open_families(existing, [&](const auto& families, auto* handles) {
+    return rocksdb::DB::OpenForReadOnly(watched, path, families, handles, OpenedInto(found.db));
+  });
   if (auto of_one_time = replayed.check(); !of_one_time) return fail(std::move(of_one_time.error()));
   if (!status.ok()) return fail(open_error(path, with_damaged_files(status, path, found)));
   // Without a format number and without a key it is a creation of ours that was interrupted. But that has no tables.
@@ -221,7 +227,7 @@ Result<bool> open_and_check(const std::string& path, Engine& found) {
         path, " is damaged: it has table files, but its file " + current_manifest(*found.env, path) + " names no data");
   }
   if (!has_meta) return not_ours(path);
-  if (auto whole = check_finished_database(path, found); !whole) return fail(std::move(whole.error()));
+  if (auto whole = check_finished_database(path, found, replay); !whole) return fail(std::move(whole.error()));
   return false;
 }
 
@@ -236,12 +242,11 @@ rocksdb::Status stage_backup_mark(const Engine& engine, rocksdb::WriteBatch& bat
 }
 
 rocksdb::Status finish_backup(const Engine& engine) {
-  // Not logged: a log with the removal would hide that the manifest was cut off.
-  rocksdb::WriteOptions unlogged;
-  unlogged.disableWAL = true;
-  rocksdb::Status status = engine.db->Flush(rocksdb::FlushOptions(), engine.families);
-  if (status.ok()) status = engine.db->Delete(unlogged, engine.meta(), backup_mark_key);
-  if (status.ok()) status = engine.db->Flush(rocksdb::FlushOptions(), engine.meta());
+  rocksdb::WriteBatch unmarked;
+  rocksdb::Status status = engine.flush({records_at, purge_at, tombstones_at, meta_at});
+  if (status.ok()) status = unmarked.Delete(engine.meta(), backup_mark_key);
+  if (status.ok()) status = engine.write_unlogged(unmarked);
+  if (status.ok()) status = engine.flush({meta_at});
   return status;
 }
 

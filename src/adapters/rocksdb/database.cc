@@ -25,7 +25,7 @@ std::uint64_t bytes_of_logs(const std::string& path) {
   std::uint64_t bytes = 0;
   std::error_code error;
   for (std::filesystem::directory_iterator at(path, error), end; !error && at != end; at.increment(error)) {
-    if (log_number(at->path()) != 0) bytes += at->file_size(error);
+    if (log_number(at->path()) != 0 || number_of_log(at->path().filename().native()) != 0) bytes += at->file_size(error);
   }
   return error ? 0 : bytes;
 }
@@ -37,13 +37,12 @@ class Database::FaultListener final : public rocksdb::EventListener {
  public:
   explicit FaultListener(Database& database) : database_(database) {}
 
-  void OnBackgroundError(rocksdb::BackgroundErrorReason, rocksdb::Status* error) override {
-    if (!stops_writes(*error)) return;
+  void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override {
+    // Without a log of its own, RocksDB takes a failed flush lightly, but never repeats it.
+    if (reason == rocksdb::BackgroundErrorReason::kCompaction && !stops_writes(*error)) return;
     const char* const what = error->IsNoSpace() ? "no room on the data disk" : "the database stopped writing";
     database_.set_fault(to_error(*error, what));
   }
-  // RocksDB begins a new log with each new write buffer.
-  void OnMemTableSealed(const rocksdb::MemTableInfo&) override { database_.has_new_log_ = true; }
   // `reopen` recovers from errors that stop writes.
   void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason, rocksdb::Status error, bool* auto_recovery) override {
     if (stops_writes(error)) *auto_recovery = false;
@@ -73,7 +72,7 @@ Result<void> Database::check_room_to_open() const {
   // The logs are larger than what they add to the tables, so the exact size rarely matters.
   if (const std::uint64_t logged = bytes_of_logs(options_.path); logged > 0 && disk_.free_bytes() < needed + logged) {
     Engine found(options_);
-    if (open_and_check(options_.path, found)) needed += found.memtable_bytes();
+    if (open_and_check(options_.path, found, Replay::in_memory)) needed += found.memtable_bytes();
   }
   if (disk_.free_bytes() >= needed) return {};
   return fail(ErrorCode::storage_full, "the data disk is full: " + std::to_string(disk_.free_bytes() >> 10) +
@@ -104,8 +103,8 @@ void Database::unlock() noexcept {
 Database::~Database() {
   shut_ = true;
   reclaimer_.reset();
-  // Not after a failure: RocksDB would meet the failed log again. The next start replays what is in it.
-  if (engine_ && !fault()) engine_->flush();
+  // After a failure, the next start replays the log.
+  if (engine_ && !fault()) engine_->log->close();
   engine_.reset();  // first, because its background threads may report a fault until then
   unlock();
 }
@@ -181,24 +180,15 @@ Result<void> Database::admit_write() {
   return fail(std::move(*why));
 }
 
-Result<void> Database::write(rocksdb::WriteBatch& batch) {
-  // Cleared before the write, and asked again after it: a log that begins after it stays new.
-  const bool had_new_log = has_new_log_.exchange(false);
-  const rocksdb::Status status = engine_->write(batch);
-  if (!status.ok()) {
-    write_failures_.add();
-    Error error = cannot_write(to_error(status, "writing a batch"));
-    log::error("a write has failed; the database will be opened again", {{"error", error.message}});
-    error.code = ErrorCode::outcome_unknown;
-    return fail(std::move(error));
-  }
-  if ((had_new_log || has_new_log_) && !mark_synced(options_.path, *engine_)) has_new_log_ = true;
-  return {};
-}
-
-Error Database::cannot_write(Error error) {
+Result<void> Database::write(std::span<LogBatch* const> batches) {
+  const rocksdb::Status status = engine_->write(batches);
+  if (status.ok()) return {};
+  write_failures_.add();
+  Error error = to_error(status, "writing a batch");
   set_fault(error);
-  return error;
+  log::error("a write has failed; the database will be opened again", {{"error", error.message}});
+  error.code = ErrorCode::outcome_unknown;
+  return fail(std::move(error));
 }
 
 // ---- recovery
@@ -217,12 +207,22 @@ std::optional<Error> Database::trouble() const { return disk_.is_full() ? disk_.
 
 bool Database::recovery_due() const { return fault() && time_.now() >= next_recovery_.load(); }
 
+// A running store shortens its log when room is short, and one that waits for room must do so, too.
+void Database::drop_old_log() {
+  const bool owns_directory = engine_ && (engine_->log || lock_ != nullptr);
+  if (!owns_directory) return;
+  engine_->history->set_bytes_max(0);
+  for (const std::uint64_t number : engine_->history->take_surplus()) {
+    engine_->env->DeleteFile(options_.path + "/" + name_of_log(number)).PermitUncheckedError();
+  }
+}
+
 void Database::reopen(std::uint64_t needed_bytes) {
   // A pause also after success: if every write failed, readers should not be stopped for each of them.
   next_recovery_ =
       time_.now() + std::min(recovery_pause_max, recovery_pause_min * (1 << std::min(recoveries_tried_++, 6)));
   if (engine_) disk_.measure(*engine_);
-  if (!disk_.has_room_for(needed_bytes + deletes_bytes)) return;  // readers would be stopped for nothing
+  if (!disk_.has_room_for(needed_bytes + deletes_bytes)) return drop_old_log();  // readers would be stopped for nothing
 
   reclaimer_.reset();
   shut_ = true;
@@ -232,7 +232,6 @@ void Database::reopen(std::uint64_t needed_bytes) {
   }
   engine_.reset();
   unlock();
-  has_new_log_ = true;
   const Error cause = fault().value_or(Error());
   set_fault(std::nullopt);
   const Result<void> takes_writes = open_for_writes();

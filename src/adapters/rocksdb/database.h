@@ -1,6 +1,6 @@
 // The open database, and whether writing to it makes sense.
 //
-// A write that is refused here has certainly had no effect. One that RocksDB began and could not finish may be in the
+// A write that is refused here has certainly had no effect. One that the log began and could not finish may be in the
 // log or not. After such a failure the database is closed and opened again, once there is room: what a restart would
 // do, and what the tests cut the power for. Until then reads continue in the old one. DB::Resume looks simpler, but
 // RocksDB 7.8 was seen to wait in it for ever, and to abort when it met the log that had failed
@@ -58,6 +58,7 @@ class Database final : public WriteSpace {
   // True when it is time for `reopen`.
   [[nodiscard]] bool recovery_due() const;
   [[nodiscard]] const DiskSpace& disk() const noexcept override { return disk_; }
+  [[nodiscard]] const RocksdbOptions& options() const noexcept { return options_; }
   [[nodiscard]] MonotonicTime last_lack_of_room(std::uint64_t bytes) const noexcept;
 
   // ---- the committer
@@ -71,10 +72,8 @@ class Database final : public WriteSpace {
   [[nodiscard]] Room room_for(std::uint64_t bytes) override;
   [[nodiscard]] bool wait_for_room(std::uint64_t bytes, Deadline deadline) override;
   void note_refusal(std::uint64_t writable_bytes) noexcept override;
-  // After `admit_write`. If RocksDB cannot finish it, the error is outcome_unknown.
-  [[nodiscard]] Result<void> write(rocksdb::WriteBatch& batch);
-  // Something that every write needs has failed: the store is not ready until it was opened again. Returns `error`.
-  [[nodiscard]] Error cannot_write(Error error);
+  // After `admit_write`. If the log cannot finish it, the error is outcome_unknown.
+  [[nodiscard]] Result<void> write(std::span<LogBatch* const> batches);
   // After `admit_write`.
   [[nodiscard]] Reclaimer& reclaimer() noexcept { return *reclaimer_; }
 
@@ -84,6 +83,7 @@ class Database final : public WriteSpace {
   [[nodiscard]] Result<void> open_for_writes();
   void open_for_reads(Error why);
   void unlock() noexcept;
+  void drop_old_log();
   void set_fault(std::optional<Error> fault);
   [[nodiscard]] std::optional<Error> fault() const;
   [[nodiscard]] bool is_flushing() const { return !fault() && reclaimer_->is_flushing(); }
@@ -112,8 +112,6 @@ class Database final : public WriteSpace {
   std::array<std::atomic<MonotonicTime>, 65> refusals_{};
   bool has_waited_in_vain_ = false;  // This holds until the end of the flush.
   std::unique_ptr<Reclaimer> reclaimer_;  // It belongs to the engine, if that is open for writing.
-
-  std::atomic<bool> has_new_log_{true};  // that may have no write in the file SYNCED yet
 
   Counter write_failures_{"armazem_store_write_failures_total", "Batches that failed with an unknown outcome."};
   Counter recoveries_{"armazem_store_recoveries_total", "Times the database was opened again after a failure."};

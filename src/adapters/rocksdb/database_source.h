@@ -1,12 +1,11 @@
 // The open database as the source of an archive. It needs RocksdbOptions::keeps_logs.
 //
-// A position is RocksDB's sequence number. The entries are what a backup copies, so the change log is left out.
+// A position is that of the log. The entries are what a backup copies, so the changes for watches are left out.
 #pragma once
 
 #include <array>
 
 #include "adapters/rocksdb/database.h"
-#include "adapters/rocksdb/log_reader.h"
 #include "ports/archive_source.h"
 
 namespace armazem::rocks {
@@ -22,13 +21,12 @@ inline constexpr std::array archived_families{records_at, purge_at, tombstones_a
 class DatabaseSource final : public ArchiveSource {
  public:
   // `database` and `time` must outlive it.
-  DatabaseSource(Database& database, const RocksdbOptions& options, const TimeSource& time)
-      : database_(database), time_(time), logs_(options.path) {}
+  DatabaseSource(Database& database, const TimeSource& time) noexcept : database_(database), time_(time) {}
 
   [[nodiscard]] Result<std::vector<Start>> starts() override;
   Result<std::optional<Portion>> read(const Request& request) override;
   [[nodiscard]] std::optional<std::uint64_t> position() override;
-  [[nodiscard]] bool holds_space() const override { return !logs_.unread_logs().empty(); }
+  [[nodiscard]] bool holds_space() const override;
   void release(std::optional<std::uint64_t> position) override;
   [[nodiscard]] bool has_room(std::uint64_t bytes) const override { return database_.disk().has_spare(bytes); }
   [[nodiscard]] std::uint64_t format() const noexcept override { return database_format; }
@@ -36,7 +34,6 @@ class DatabaseSource final : public ArchiveSource {
  private:
   Database& database_;
   const TimeSource& time_;
-  LogReader logs_;
 };
 
 }  // namespace armazem::rocks

@@ -12,14 +12,10 @@
 #include <cerrno>
 #include <cstring>
 
-#include "adapters/rocksdb/commit/batch_operations.h"
 #include "adapters/rocksdb/hash_memtable.h"
 #include "adapters/rocksdb/info_log.h"
-#include "adapters/rocksdb/known_logs.h"
 #include "adapters/rocksdb/log_files.h"
-#include "adapters/rocksdb/opened_into.h"
 #include "adapters/rocksdb/starts.h"
-#include "core/assert.h"
 #include "core/text.h"
 #include "io/socket.h"
 
@@ -64,7 +60,7 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
 
 class TableFiles final : public rocksdb::FileSystemWrapper {
  public:
-  TableFiles() : FileSystemWrapper(with_padded_logs(rocksdb::FileSystem::Default())) {}
+  TableFiles() : FileSystemWrapper(with_direct_writes(rocksdb::FileSystem::Default())) {}
   [[nodiscard]] const char* Name() const override { return "TableFiles"; }
 
   IOStatus NewRandomAccessFile(const std::string& name, const rocksdb::FileOptions&,
@@ -78,10 +74,29 @@ class TableFiles final : public rocksdb::FileSystemWrapper {
   }
 };
 
-std::shared_ptr<rocksdb::FileSystem> file_system_for(const RocksdbOptions& options) {
-  const auto files =
-      options.test_file_system ? with_padded_logs(options.test_file_system) : std::make_shared<TableFiles>();
-  return with_known_logs(options.keeps_logs ? with_kept_logs(files) : files);
+// A new table waits until the log has synced all that it may get.
+class TablesAfterLog final : public rocksdb::FileSystemWrapper {
+ public:
+  TablesAfterLog(const std::shared_ptr<rocksdb::FileSystem>& base, const Engine& engine)
+      : FileSystemWrapper(base), engine_(engine) {}
+  [[nodiscard]] const char* Name() const override { return "TablesAfterLog"; }
+
+  IOStatus NewWritableFile(const std::string& name, const rocksdb::FileOptions& options,
+                           std::unique_ptr<rocksdb::FSWritableFile>* file, rocksdb::IODebugContext* debug) override {
+    if (name.ends_with(".sst") && engine_.log) {
+      const rocksdb::Status synced = engine_.log->sync_until(engine_.write_back->now().position);
+      if (!synced.ok()) return IOStatus::IOError("syncing the log before " + name, synced.ToString());
+    }
+    return target()->NewWritableFile(name, options, file, debug);
+  }
+
+ private:
+  const Engine& engine_;
+};
+
+std::shared_ptr<rocksdb::FileSystem> file_system_for(const RocksdbOptions& options, const Engine& engine) {
+  const auto files = options.test_file_system ? options.test_file_system : std::make_shared<TableFiles>();
+  return std::make_shared<TablesAfterLog>(with_checked_logs(files), engine);
 }
 
 // ---- settings: the one place with tuning in it
@@ -113,30 +128,6 @@ rocksdb::ColumnFamilyOptions family_options(const RocksdbOptions& options,
   return family;
 }
 
-// Written at its end, read near its end, dropped at its front: whole tables go, the oldest first, once all of them are
-// larger than the bound (FIFO compaction). So the bound costs no write and no rewriting.
-rocksdb::ColumnFamilyOptions changes_options(const RocksdbOptions& options, rocksdb::BlockBasedTableOptions table) {
-  constexpr std::size_t tables_wanted = 32;  // at the bound: each reading looks into the index of every one
-  table.filter_policy = nullptr;  // single entries are never looked up
-  table.data_block_index_type = rocksdb::BlockBasedTableOptions::kDataBlockBinarySearch;
-  rocksdb::ColumnFamilyOptions family = family_options(options, table);
-  family.write_buffer_size = std::clamp<std::size_t>(options.change_log_bytes_max / tables_wanted,
-                                                     std::size_t{64} << 10, family.write_buffer_size);
-  family.compaction_style = rocksdb::kCompactionStyleFIFO;
-  family.compaction_options_fifo.max_table_files_size = options.change_log_bytes_max;
-  // Small tables, as restarts leave them, are not put together: RocksDB 7.8 then lost the oldest changes after some
-  // power losses (tests/store/crash/power_loss_test.cc found it).
-  family.compaction_options_fifo.allow_compaction = false;
-  // Age must drop nothing: an empty log counts as damage. With FIFO compaction, RocksDB 7.8 replaces a `ttl` of 0 by
-  // `periodic_compaction_seconds`, which is 30 days unless it is set.
-  family.ttl = 0;
-  family.periodic_compaction_seconds = 0;
-  family.num_levels = 1;
-  family.compression_per_level.clear();  // nothing is rewritten here
-  family.level_compaction_dynamic_level_bytes = false;
-  return family;
-}
-
 std::vector<rocksdb::ColumnFamilyDescriptor> all_families(const RocksdbOptions& options,
                                                           const std::shared_ptr<rocksdb::Cache>& cache,
                                                           const TombstoneFilter& filter) {
@@ -162,32 +153,21 @@ std::vector<rocksdb::ColumnFamilyDescriptor> all_families(const RocksdbOptions& 
       rocksdb::NewCompactOnDeletionCollectorFactory(window, deletions_in_window));
   rocksdb::ColumnFamilyOptions tombstones = purge;
   tombstones.compaction_filter = &filter;
-  return {{rocksdb::kDefaultColumnFamilyName, plain},   {"records", records},       {"purge", purge},
-          {"changes", changes_options(options, table)}, {"tombstones", tombstones}, {"meta", plain}};
+  rocksdb::ColumnFamilyOptions old_changes = plain;
+  old_changes.disable_auto_compactions = true;  // It is only read, and then dropped.
+  return {{rocksdb::kDefaultColumnFamilyName, plain}, {"records", records},       {"purge", purge},
+          {"changes", old_changes},                   {"tombstones", tombstones}, {"meta", plain}};
 }
 
-// A quarter of the cache that the write buffers leave.
-std::size_t hot_bytes(const RocksdbOptions& options) noexcept {
-  return (options.block_cache_bytes - std::min(options.block_cache_bytes, options.write_buffer_bytes)) / 4;
+// A checkpoint of keys fills about one write buffer. Pages may stay dirty for longer, because lists never wait for them,
+// and because random writes to a large collection reach the same page again only after many others.
+RecordTable::Sizes table_sizes(const RocksdbOptions& options) noexcept {
+  constexpr std::size_t dirty_page_bytes_max = std::size_t{128} << 20;
+  const std::size_t cache = options.block_cache_bytes;
+  const std::size_t bytes = std::max(cache / 4, std::min(options.write_buffer_bytes, cache / 2));
+  const std::size_t key_bytes = std::min(bytes, options.write_buffer_bytes) / 2;
+  return {bytes, key_bytes, std::min({bytes / 2, 2 * options.write_buffer_bytes, dirty_page_bytes_max})};
 }
-
-// The records and tombstones of a batch, in its order. They point into it.
-struct WrittenRecords {
-  WrittenRecords(const Engine& engine, const rocksdb::WriteBatch& batch) {
-    const std::uint32_t records = engine.records()->GetID();
-    const std::uint32_t tombstones = engine.tombstones()->GetID();
-    keys.reserve(batch.Count());
-    stored.reserve(batch.Count());
-    for_each_operation(batch, [&](const BatchOperation& one) {
-      if (one.family_id != records && one.family_id != tombstones) return;
-      keys.push_back(one.key);
-      stored.push_back(one.value);
-    });
-  }
-
-  std::vector<std::string_view> keys;
-  std::vector<std::optional<std::string_view>> stored;  // It is nullopt for a record that is deleted.
-};
 
 ErrorCode code_of(const rocksdb::Status& status) noexcept {
   // A table that is gone is damage, not an outage: trying again does not bring it back.
@@ -204,10 +184,10 @@ ErrorCode code_of(const rocksdb::Status& status) noexcept {
 
 Engine::Engine(const RocksdbOptions& options, const std::shared_ptr<rocksdb::FileSystem>& files)
     : has_table_files(!files && !options.test_file_system),
-      env(rocksdb::NewCompositeEnv(with_yielding_compactions(with_lossy_info_log(files ? files : file_system_for(options)),
+      env(rocksdb::NewCompositeEnv(with_yielding_compactions(with_lossy_info_log(files ? files : file_system_for(options, *this)),
           [this] { return memtable_bytes(); }))),
-      hot(std::make_unique<HotRecords>(hot_bytes(options))),
-      blocks(std::make_shared<BlockCache>(options.block_cache_bytes - hot->bytes_max(), options.write_buffer_bytes)) {
+      table(std::make_unique<RecordTable>(table_sizes(options))),
+      blocks(std::make_shared<BlockCache>(options.block_cache_bytes - table->bytes_max(), options.write_buffer_bytes)) {
   const std::shared_ptr<rocksdb::Cache>& cache = blocks->cache();
   wanted = all_families(options, cache, tombstone_filter);
   settings.env = env.get();
@@ -215,15 +195,14 @@ Engine::Engine(const RocksdbOptions& options, const std::shared_ptr<rocksdb::Fil
   // Write buffers are charged to the cache, and push blocks out of it. At this size a flush begins, but only
   // `max_write_buffer_number` stops writes. With `allow_stall`, one large batch would hold all writes until it is flushed.
   settings.write_buffer_manager = std::make_shared<rocksdb::WriteBufferManager>(options.write_buffer_bytes, cache);
-  settings.allow_concurrent_memtable_write = false;  // There is one writer, and hash_memtable.h needs that.
+  settings.allow_concurrent_memtable_write = false;  // hash_memtable.h needs that.
   settings.paranoid_checks = true;
+  // These two are for the logs of older formats.
   // The end of a log that a power loss tore off was never acknowledged; damage anywhere else must not pass unseen.
   settings.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
   // A log that is missing as a whole would else look like a database that was never written.
   settings.track_and_verify_wals_in_manifest = true;
-  // Otherwise `purge` and `meta`, which change rarely, would keep every log. Also bounds replay, to about a second.
-  settings.max_total_wal_size = 4 * options.write_buffer_bytes;
-  // Otherwise each log would take the size of all write buffers at once, which a full disk does not have.
+  // Otherwise each new file would take its full size at once, which a full disk does not have.
   settings.allow_fallocate = false;
   settings.avoid_flush_during_shutdown = true;  // Database does it, where it can
   settings.max_open_files = 512;  // leaves most of the usual 1,024 descriptors to connections
@@ -238,63 +217,55 @@ Engine::Engine(const RocksdbOptions& options, const std::shared_ptr<rocksdb::Fil
   settings.stats_persist_period_sec = 0;
 }
 
-// ---- opening
-
-Result<std::unique_ptr<Engine>> Engine::open(const RocksdbOptions& options, OpenMode mode,
-                                             std::shared_ptr<rocksdb::EventListener> listener) {
-  auto engine = std::make_unique<Engine>(options);
-  rocksdb::DBOptions& settings = engine->settings;
-  if (mode == OpenMode::first || mode == OpenMode::backup) {
-    const auto create = prepare_directory(options);
-    if (!create) return fail(create.error());
-    settings.create_if_missing = *create;
-    const rocksdb::Status numbered = number_files_by_the_clock(options.path, *engine->env);
-    if (!numbered.ok()) return fail(open_error(options.path, numbered));
+rocksdb::Status Engine::open_families(const std::vector<std::string>& names, const OpenFamilies& open) {
+  std::vector<rocksdb::ColumnFamilyDescriptor> chosen = wanted;
+  std::erase_if(chosen, [&names](const auto& family) { return !std::ranges::contains(names, family.name); });
+  std::vector<rocksdb::ColumnFamilyHandle*> handles;
+  rocksdb::Status status = open(chosen, &handles);
+  for (rocksdb::ColumnFamilyHandle* const handle : handles) {
+    const auto family = std::ranges::find(wanted, handle->GetName(), &rocksdb::ColumnFamilyDescriptor::name);
+    families[static_cast<std::size_t>(family - wanted.begin())] = handle;
   }
-  settings.create_missing_column_families = true;  // an older format has fewer
-  settings.listeners.push_back(engine->blocks);
-  if (listener) settings.listeners.push_back(std::move(listener));
-  const bool read_only = mode == OpenMode::read_only;
-  engine->is_read_only = read_only;
-  engine->must_record_start = options.records_start;
-  auto status =
-      read_only ? rocksdb::DB::OpenForReadOnly(settings, options.path, engine->wanted, &engine->families,
-                                               OpenedInto(engine->db))
-                : open_for_writing(options.path, *engine);
-  // What a database of this format begins with, if it is new or an older program created it.
-  rocksdb::WriteBatch batch;
-  if (status.ok() && !read_only) status = stage_format(*engine, batch);
-  if (status.ok() && !read_only) status = stage_log_begin(*engine, batch);
-  if (status.ok() && mode == OpenMode::first) status = stage_first_noted_time(*engine, batch);
-  if (status.ok() && mode == OpenMode::backup) status = stage_backup_mark(*engine, batch);
-  if (status.ok() && batch.Count() > 0) {
-    rocksdb::WriteOptions synced;
-    synced.sync = true;
-    status = engine->db->Write(synced, &batch);
-    // To a table at once: otherwise a database that lost its log would look like one whose creation was interrupted.
-    if (status.ok()) status = engine->db->Flush(rocksdb::FlushOptions(), engine->meta());
-  }
-  if (!status.ok()) return fail(open_error(options.path, status));
-  engine->blocks->add_earlier_tables(*engine->db);
-  return engine;
+  return status;
 }
 
 Engine::~Engine() {
+  if (log) log->stop_threads();
   snapshots.release_all();
-  for (rocksdb::ColumnFamilyHandle* family : families) db->DestroyColumnFamilyHandle(family).PermitUncheckedError();
+  for (rocksdb::ColumnFamilyHandle* family : families) {
+    if (family != nullptr) db->DestroyColumnFamilyHandle(family).PermitUncheckedError();
+  }
   delete db;
 }
 
-rocksdb::Status Engine::find(const rocksdb::ReadOptions& read, std::string_view key,
-                             rocksdb::PinnableSlice& stored) const {
+rocksdb::Status Engine::find_spilled(const rocksdb::ReadOptions& read, std::string_view key,
+                                     rocksdb::PinnableSlice& stored, OperationKind& kind) const {
+  kind = OperationKind::record;
   rocksdb::Status status = db->Get(read, records(), key, &stored);
-  if (!status.IsNotFound() || Key::is_internal(key)) return status;
-  return db->Get(read, tombstones(), key, &stored);
+  if (!status.IsNotFound() || Key::is_internal(key) || !has(tombstones_at)) return status;
+  kind = OperationKind::tombstone;
+  return db->Get(read, families[tombstones_at], key, &stored);
+}
+
+rocksdb::Status Engine::find_in(FamilyIndex family, std::string_view key, std::string& value) const {
+  const OperationKind kind = family == records_at ? OperationKind::record
+                             : family == purge_at ? OperationKind::place
+                                                  : OperationKind::meta;
+  rocksdb::Status status;
+  const auto take = [&](const RecordTable::Held& held) {
+    if (held.kind == kind) {
+      value = held.value;
+    } else {
+      status = rocksdb::Status::NotFound();
+    }
+  };
+  if (table->find(space_of(kind), key, RecordTable::latest, take) == RecordTable::Found::yes) return status;
+  return db->Get(rocksdb::ReadOptions(), families[family], key, &value);
 }
 
 std::uint64_t Engine::property(FamilyIndex family, const std::string& name) const {
   std::uint64_t value = 0;
-  db->GetIntProperty(families[family], name, &value);
+  if (has(family)) db->GetIntProperty(families[family], name, &value);
   return value;
 }
 
@@ -308,31 +279,32 @@ bool Engine::is_compacting() const {
   return !compactions->has_given_up() && property(records_at, rocksdb::DB::Properties::kNumRunningCompactions) > 0;
 }
 
-void Engine::flush() const {
-  // Every acknowledged write is synced already: a failure here loses nothing that was promised.
+rocksdb::Status Engine::flush(std::initializer_list<FamilyIndex> flushed) const {
   rocksdb::FlushOptions at_once;
   at_once.allow_write_stall = true;  // Otherwise it waits for compactions, which may have no room.
-  db->Flush(at_once, families).PermitUncheckedError();
-}
-
-rocksdb::Status Engine::write(rocksdb::WriteBatch& batch) const {
-  rocksdb::WriteOptions options;
-  options.sync = true;  // always: see log_files.h
-  if (must_record_start) {
-    if (rocksdb::Status recorded = record_start(*this); !recorded.ok()) return recorded;
-    must_record_start = false;
-  }
-  blocks->expect_batch(batch.GetDataSize());
-  const WrittenRecords records(*this, batch);
-  for (const std::string_view key : records.keys) hot->begin_write(key);
-  rocksdb::Status status = db->Write(options, &batch);
-  for (std::size_t i = 0; i < records.keys.size(); ++i) {
-    if (i % HotRecords::prefetched_keys_max == 0) hot->prefetch(std::span(records.keys).subspan(i));
-    // The writer keeps its own pages (writer_pages.h). A page gets here when it is read.
-    const bool is_kept = status.ok() && !records.keys[i].starts_with(page_key_prefix);
-    hot->end_write(records.keys[i], is_kept ? records.stored[i] : std::nullopt);
+  rocksdb::Status status;
+  for (const FamilyIndex family : flushed) {
+    if (status.ok()) status = db->Flush(at_once, families[family]);
   }
   return status;
+}
+
+rocksdb::Status Engine::write_unlogged(rocksdb::WriteBatch& batch) const {
+  rocksdb::WriteOptions unlogged;
+  unlogged.disableWAL = true;
+  blocks->expect_batch(batch.GetDataSize());
+  const MutexLock lock(unlogged_writes);
+  return db->Write(unlogged, &batch);
+}
+
+rocksdb::Status Engine::write(std::span<LogBatch* const> batches) const {
+  if (!must_record_start) return log->write(batches);
+  LogBatch start;
+  if (rocksdb::Status staged = stage_start(*this, start); !staged.ok()) return staged;
+  must_record_start = false;
+  std::vector<LogBatch*> all{&start};
+  all.append_range(batches);
+  return log->write(all);
 }
 
 // ---- errors

@@ -7,18 +7,25 @@
 #include <rocksdb/write_batch.h>
 #include <rocksdb/write_buffer_manager.h>
 
+#include <array>
 #include <atomic>
 #include <filesystem>
+#include <functional>
+#include <initializer_list>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "adapters/rocksdb/block_cache.h"
 #include "adapters/rocksdb/compaction_room.h"
+#include "adapters/rocksdb/families.h"
 #include "adapters/rocksdb/held_snapshots.h"
-#include "adapters/rocksdb/hot_records.h"
+#include "adapters/rocksdb/log/history.h"
+#include "adapters/rocksdb/log/log.h"
 #include "adapters/rocksdb/rocksdb_store.h"
+#include "adapters/rocksdb/table/write_back.h"
 #include "adapters/rocksdb/tombstone_filter.h"
 #include "core/result.h"
 
@@ -29,10 +36,6 @@ namespace armazem::rocks {
 // Why the database could not be opened, with the path and what to do.
 [[nodiscard]] Error open_error(const std::string& path, const rocksdb::Status& status);
 
-// The column families, in this order. RocksDB requires `default`, which stays empty. `meta` is created last: a database
-// that has it was created by us.
-enum FamilyIndex : std::size_t { default_at, records_at, purge_at, changes_at, tombstones_at, meta_at };
-
 // Raised with every change that older programs could not read; see record_codec.h and change_log.cc.
 //   1   records, purge index
 //   2   the change log; a database of format 1 gets one when it is opened
@@ -40,7 +43,8 @@ enum FamilyIndex : std::size_t { default_at, records_at, purge_at, changes_at, t
 //   4   records whose entry in the purge index lies before their expiry; a history may have a fifth effect
 //   5   the family `tombstones`, and heads with sizes; tombstones in `records` stay there until their purge
 //   6   removed ranges, and records with the number of a removal (range_removals.h)
-inline constexpr std::uint64_t database_format = 6;
+//   7   our own log (log/frames.h), which has the changes, too; RocksDB's log stays empty
+inline constexpr std::uint64_t database_format = 7;
 
 // The key in `meta` of the trusted time that was noted last (core/clock_guard.h).
 inline constexpr const char* clock_key = "clock";
@@ -63,50 +67,59 @@ struct Engine {
   Engine(const Engine&) = delete;
   Engine& operator=(const Engine&) = delete;
   ~Engine();
-  // `listener` learns of background errors; may be null.
+  // `listener` learns of the errors that stop writes. It may be null.
   static Result<std::unique_ptr<Engine>> open(const RocksdbOptions& options, OpenMode mode,
-                                              std::shared_ptr<rocksdb::EventListener> listener);
+                                              const std::shared_ptr<rocksdb::EventListener>& listener);
+  // Calls `open` with those of `wanted` that have one of these names, and keeps their handles.
+  using OpenFamilies = std::function<rocksdb::Status(const std::vector<rocksdb::ColumnFamilyDescriptor>&,
+                                                     std::vector<rocksdb::ColumnFamilyHandle*>*)>;
+  [[nodiscard]] rocksdb::Status open_families(const std::vector<std::string>& names, const OpenFamilies& open);
 
   [[nodiscard]] rocksdb::ColumnFamilyHandle* records() const noexcept { return families[records_at]; }
-  [[nodiscard]] rocksdb::ColumnFamilyHandle* purge_entries() const noexcept { return families[purge_at]; }
-  [[nodiscard]] rocksdb::ColumnFamilyHandle* changes() const noexcept { return families[changes_at]; }
-  [[nodiscard]] rocksdb::ColumnFamilyHandle* meta() const noexcept { return families.back(); }
-  [[nodiscard]] rocksdb::ColumnFamilyHandle* tombstones() const noexcept { return families[tombstones_at]; }
-  // An older format that is open for reading lacks the last families before `meta`.
-  [[nodiscard]] bool has(FamilyIndex family) const noexcept { return family + 1 < families.size(); }
-  // Finds the key's record, or else its tombstone. A write never removes the tombstone that it hides, so the two
-  // lookups need no snapshot.
-  [[nodiscard]] rocksdb::Status find(const rocksdb::ReadOptions& read, std::string_view key,
-                                     rocksdb::PinnableSlice& stored) const;
+  [[nodiscard]] rocksdb::ColumnFamilyHandle* meta() const noexcept { return families[meta_at]; }
+  // An older format that is open for reading lacks some families.
+  [[nodiscard]] bool has(FamilyIndex family) const noexcept { return families[family] != nullptr; }
+  // Finds the key's record, or else its tombstone, in RocksDB alone. `kind` says which.
+  [[nodiscard]] rocksdb::Status find_spilled(const rocksdb::ReadOptions& read, std::string_view key,
+                                             rocksdb::PinnableSlice& stored, OperationKind& kind) const;
+  // Finds the newest entry of `records`, `purge` or `meta`.
+  [[nodiscard]] rocksdb::Status find_in(FamilyIndex family, std::string_view key, std::string& value) const;
   // Returns one of rocksdb::DB::Properties, or 0.
   [[nodiscard]] std::uint64_t property(FamilyIndex family, const std::string& name) const;
-  // The most that a flush of all memtables would write.
-  [[nodiscard]] std::uint64_t memtable_bytes() const { return settings.write_buffer_manager->memory_usage(); }
+  // The most that a checkpoint would write.
+  [[nodiscard]] std::uint64_t memtable_bytes() const {
+    return settings.write_buffer_manager->memory_usage() + table->dirty_bytes();
+  }
   // Returns how many flushed tables wait for their first compaction.
   [[nodiscard]] std::uint64_t waiting_tables(FamilyIndex family) const;
   // It is false while RocksDB pauses after a compaction that had no room.
   [[nodiscard]] bool is_compacting() const;
-  // Flushes all memtables, for example before closing, so that the next start has no log to replay.
-  void flush() const;
-  // The only way to change records while there are readers: it keeps `hot` right. It syncs.
-  [[nodiscard]] rocksdb::Status write(rocksdb::WriteBatch& batch) const;
+  // Writes the write buffers of these families to tables, and waits for that.
+  [[nodiscard]] rocksdb::Status flush(std::initializer_list<FamilyIndex> flushed) const;
+  // The batch is durable only after a flush.
+  [[nodiscard]] rocksdb::Status write_unlogged(rocksdb::WriteBatch& batch) const;
+  // The only way to change records while there are readers. See Log::write.
+  [[nodiscard]] rocksdb::Status write(std::span<LogBatch* const> batches) const;
 
   const bool has_table_files;  // its reads obey `no_waiting`; false with a file system that was replaced
   const std::unique_ptr<rocksdb::Env> env;
-  const std::unique_ptr<HotRecords> hot;
+  const std::unique_ptr<RecordTable> table;
+  const std::unique_ptr<WriteBack> write_back = std::make_unique<WriteBack>(*this);
+  const std::unique_ptr<LogHistory> history = std::make_unique<LogHistory>();
+  std::unique_ptr<Log> log;  // It is null unless the database is open for a store's writes.
   const std::shared_ptr<BlockCache> blocks;
   const std::shared_ptr<CompactionWatch> compactions = std::make_shared<CompactionWatch>();
   mutable TombstoneFilter tombstone_filter;
   mutable HeldSnapshots snapshots;
-  // From this sequence number on, no removed range hides a record, so reads need not look for one. The writer sets it.
-  static constexpr rocksdb::SequenceNumber not_yet = ~rocksdb::SequenceNumber{0};
-  mutable std::atomic<rocksdb::SequenceNumber> hides_nothing_from{not_yet};
+  mutable Mutex unlogged_writes;  // They take turns anyway, but a sanitizer cannot see that within RocksDB.
+  // From this position on, no removed range hides a record, so reads need not look for one. The writer sets it.
+  static constexpr std::uint64_t not_yet = ~std::uint64_t{0};
+  mutable std::atomic<std::uint64_t> hides_nothing_from{not_yet};
   rocksdb::DBOptions settings;
-  std::vector<rocksdb::ColumnFamilyDescriptor> wanted;  // to be opened
+  std::vector<rocksdb::ColumnFamilyDescriptor> wanted;  // by FamilyIndex
   rocksdb::DB* db = nullptr;
-  bool is_read_only = false;  // It was opened with OpenMode::read_only.
   mutable bool must_record_start = false;  // The first write does so (starts.h).
-  std::vector<rocksdb::ColumnFamilyHandle*> families;  // of `wanted`
+  std::array<rocksdb::ColumnFamilyHandle*, family_count> families{};
 };
 
 // While it is set, this thread's reads end with Busy if they would wait for the disk. RocksDB either looks only into
@@ -117,13 +130,6 @@ inline constinit thread_local bool no_waiting = false;
 
 // By default, RocksDB counts each comparison of two keys in a variable of the thread. Nothing reads these counters.
 inline void stop_counting() { rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable); }
-
-// ---- the file that shows whether the newest log is lost (synced_mark.cc)
-
-// After a synced write: from now on, the database must have all writes up to this one. False: it must be tried again.
-[[nodiscard]] bool mark_synced(const std::string& path, const Engine& engine);
-// Of a database that has replayed its logs: fails when writes are missing that were marked.
-[[nodiscard]] Result<void> check_synced_mark(const std::string& path, const Engine& engine);
 
 // ---- the data directory (data_directory.cc)
 
@@ -141,10 +147,10 @@ inline void stop_counting() { rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable
 [[nodiscard]] Result<bool> prepare_directory(const RocksdbOptions& options);
 // Opens the database for reading, with the column families that it has. These are all the checks of its content that a
 // start makes. True: it is an interrupted creation, which may lack any family.
-[[nodiscard]] Result<bool> open_and_check(const std::string& path, Engine& found);
+[[nodiscard]] Result<bool> open_and_check(const std::string& path, Engine& found, Replay replay);
 // The name that the file CURRENT has; empty if it cannot be read.
 [[nodiscard]] std::string current_manifest(rocksdb::Env& env, const std::string& path);
-// Stages the format's number where there is another or none: once it is written, the database is ours.
+// Stages the format's number: once it is written, the database is ours.
 [[nodiscard]] rocksdb::Status stage_format(const Engine& engine, rocksdb::WriteBatch& batch);
 
 // A backup has a mark from its first write to its last, and `open_and_check` refuses a database with the mark. So it
@@ -163,40 +169,5 @@ inline void stop_counting() { rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable
 
 // Stages the time of the newest version that it finds, if there are records and no time was noted.
 [[nodiscard]] rocksdb::Status stage_first_noted_time(const Engine& engine, rocksdb::WriteBatch& batch);
-
-// ---- the change log (change_log.cc)
-
-// Collects changes until they fill an entry.
-class ChangeChunk {
- public:
-  // As in ChangeSink.
-  void add(std::string_view key, const Record& record, std::string_view bytes);
-  void add_expiry(std::string_view key, const Version& version, std::uint64_t expired_at_ms);
-  [[nodiscard]] bool full() const noexcept { return body_.size() >= bytes_max; }
-  // Stages the entry, if there are any changes, and clears the chunk. Takes the log's newest position, returns the new.
-  [[nodiscard]] std::uint64_t stage(const Engine& engine, rocksdb::WriteBatch& batch, std::uint64_t newest);
-  void clear() noexcept {
-    count_ = 0;
-    body_.clear();
-  }
-
- private:
-  // A page of a watch reads an entry as a whole; a batch of small writes makes one.
-  static constexpr std::size_t bytes_max = std::size_t{64} << 10;
-  std::uint64_t count_ = 0;
-  std::string body_;  // kept for its memory
-};
-
-// Stages the beginning of a log where there is none.
-[[nodiscard]] rocksdb::Status stage_log_begin(const Engine& engine, rocksdb::WriteBatch& batch);
-
-// Stages the newest entry once more. RocksDB drops a table that is larger than the whole log may be, so after a large
-// batch the end of the log must also be in the next table.
-void stage_log_end(const Engine& engine, rocksdb::WriteBatch& batch);
-
-// Position of the newest change; the next one continues from it. May touch the disk, as do the functions below.
-[[nodiscard]] Result<std::uint64_t> newest_position(const Engine& engine);
-[[nodiscard]] Result<ChangeLogState> log_state(const Engine& engine);
-[[nodiscard]] Result<ChangePage> read_log(const Engine& engine, const ChangesRequest& request);
 
 }  // namespace armazem::rocks

@@ -173,9 +173,11 @@ ManifestEnd manifest_end(const std::string& directory) {
   return {name, std::filesystem::file_size(std::filesystem::path(directory) / name, missing)};
 }
 
+bool is_log_file(std::string_view name) { return name.ends_with(".log") || number_of_log(name) != 0; }
+
 // These never get another content under their name, except by growing.
 bool is_numbered_file(std::string_view name) {
-  return name.ends_with(".sst") || name.ends_with(".log") || name.starts_with("MANIFEST-");
+  return name.ends_with(".sst") || is_log_file(name) || name.starts_with("MANIFEST-");
 }
 
 Result<std::vector<std::string>> database_files(const std::string& directory) {
@@ -188,7 +190,7 @@ Result<std::vector<std::string>> database_files(const std::string& directory) {
   }
   if (error) return fail(ErrorCode::precondition, "data directory '" + directory + "': " + error.message());
   // A listing may miss a file that is being replaced.
-  names.insert(names.end(), {"CURRENT", "IDENTITY", "SYNCED"});
+  names.insert(names.end(), {"CURRENT", "IDENTITY", synced_file});
   return names;
 }
 
@@ -215,7 +217,7 @@ Result<bool> has_every_log(const std::string& directory, const HeldByName& files
   const Result<std::vector<std::string>> names = database_files(directory);
   if (!names) return fail(names.error());
   return std::ranges::all_of(*names,
-                             [&](const std::string& name) { return !name.ends_with(".log") || files.contains(name); });
+                             [&](const std::string& name) { return !is_log_file(name) || files.contains(name); });
 }
 
 }  // namespace

@@ -1,7 +1,7 @@
 // The files of a data directory at one moment, held open so that a server can no longer take them away
 // (docs/design/backups.md).
 //
-// RocksDB deletes a table or a log only after it has written to the manifest that the file is no longer needed. So if
+// A table or a log is deleted only after the manifest says that a start no longer needs it. So if
 // the manifest stays the same while the files are opened, they are all that a start would find after a crash.
 #pragma once
 

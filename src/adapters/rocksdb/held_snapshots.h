@@ -1,25 +1,24 @@
-// Snapshots that outlast one access to the engine. The engine owns them, so that it can close while readers refer to them.
+// Moments that outlast one access to the engine. The engine owns them, so that it can close while readers refer to them.
 //
 // Thread rule: any thread that has access to the engine (database.h).
 #pragma once
 
-#include <rocksdb/db.h>
-#include <rocksdb/snapshot.h>
-
 #include <memory>
 #include <set>
+#include <utility>
 
+#include "adapters/rocksdb/table/write_back.h"
 #include "core/mutex.h"
 
 namespace armazem::rocks {
 
 class HeldSnapshots {
  public:
-  using Handle = std::weak_ptr<rocksdb::ManagedSnapshot>;
+  using Handle = std::weak_ptr<const FixedMoment>;
 
-  [[nodiscard]] Handle hold(rocksdb::DB* db) {
+  [[nodiscard]] Handle hold(FixedMoment moment) {
     const MutexLock lock(mutex_);
-    return *held_.insert(std::make_shared<rocksdb::ManagedSnapshot>(db)).first;
+    return *held_.insert(std::make_shared<const FixedMoment>(std::move(moment))).first;
   }
   void release(const Handle& handle) {
     const MutexLock lock(mutex_);
@@ -32,7 +31,7 @@ class HeldSnapshots {
 
  private:
   Mutex mutex_;
-  std::set<std::shared_ptr<rocksdb::ManagedSnapshot>> held_ GUARDED_BY(mutex_);
+  std::set<std::shared_ptr<const FixedMoment>> held_ GUARDED_BY(mutex_);
 };
 
 }  // namespace armazem::rocks

@@ -13,7 +13,6 @@
 #include "adapters/rocksdb/log_format.h"
 #include "adapters/rocksdb/opened_into.h"
 #include "core/calendar.h"
-#include "core/mutex.h"
 #include "core/random_numbers.h"
 #include "core/text.h"
 
@@ -54,39 +53,6 @@ FileNumbers read_note(const std::string& path, rocksdb::Env& env) {
   return text_of(numbers) == text ? numbers : FileNumbers();
 }
 
-class NotingFiles final : public rocksdb::FileSystemWrapper {
- public:
-  using FileSystemWrapper::FileSystemWrapper;
-  [[nodiscard]] const char* Name() const override { return "NotingFiles"; }
-
-  rocksdb::IOStatus NewWritableFile(const std::string& name, const rocksdb::FileOptions& options,
-                                    std::unique_ptr<rocksdb::FSWritableFile>* file,
-                                    rocksdb::IODebugContext* debug) override {
-    // Every new database begins with manifest 1, and replaces it before the first write.
-    const std::uint64_t number = std::max(log_number(name), manifest_number(name));
-    const rocksdb::IOStatus noted = number > 1 ? note(fs::path(name).parent_path(), number) : rocksdb::IOStatus::OK();
-    return noted.ok() ? target()->NewWritableFile(name, options, file, debug) : noted;
-  }
-
- private:
-  rocksdb::IOStatus note(const fs::path& directory, std::uint64_t number) {
-    const MutexLock lock(mutex_);
-    made_ = {std::min(made_.first, number), std::max(made_.last, number)};
-    if (name_.empty()) name_ = known_logs_prefix + std::to_string(number);
-    const std::string unfinished = directory / unfinished_note_file;
-    constexpr bool synced = true;
-    rocksdb::IOStatus status = rocksdb::WriteStringToFile(target(), text_of(made_), unfinished, synced);
-    if (status.ok()) status = target()->RenameFile(unfinished, directory / name_, {}, nullptr);
-    std::unique_ptr<rocksdb::FSDirectory> opened;
-    if (status.ok()) status = target()->NewDirectory(directory, {}, &opened, nullptr);
-    return status.ok() ? opened->Fsync({}, nullptr) : status;
-  }
-
-  Mutex mutex_;
-  std::string name_ GUARDED_BY(mutex_);
-  FileNumbers made_ GUARDED_BY(mutex_);
-};
-
 class NoReplay final : public rocksdb::WalFilter {
  public:
   [[nodiscard]] const char* Name() const override { return "NoReplay"; }
@@ -122,30 +88,21 @@ std::string date_of_file(const fs::path& path, rocksdb::Env& env) {
 
 }  // namespace
 
-std::shared_ptr<rocksdb::FileSystem> with_known_logs(const std::shared_ptr<rocksdb::FileSystem>& base) {
-  return std::make_shared<NotingFiles>(base);
-}
-
 // RocksDB continues behind the highest number of any file that it finds, and deletes this one as a leftover.
 rocksdb::Status number_files_by_the_clock(const std::string& path, rocksdb::Env& env) {
   return rocksdb::WriteStringToFile(&env, "", path + "/" + std::to_string(first_new_number(path, env)) + ".dbtmp");
 }
 
-rocksdb::Status open_for_writing(const std::string& path, Engine& engine) {
-  const std::set<std::string> earlier = find_notes(path, *engine.env);
-  rocksdb::Status status =
-      rocksdb::DB::Open(engine.settings, path, engine.wanted, &engine.families, OpenedInto(engine.db));
-  // Only the last opening that has succeeded can have logs with writes that the tables lack.
-  for (const std::string& note : find_notes(path, *engine.env)) {
-    if (earlier.contains(note) == status.ok()) engine.env->DeleteFile(note).PermitUncheckedError();
-  }
-  return status;
+void remove_notes_of_logs(const std::string& path, rocksdb::Env& env) {
+  for (const std::string& note : find_notes(path, env)) env.DeleteFile(note).PermitUncheckedError();
 }
 
 ReplayedLogs::ReplayedLogs(std::string path, const Engine& unopened)
-    : path_(std::move(path)), env_(*unopened.env), manifest_(manifest_number(current_manifest(env_, path_))) {
+    : path_(std::move(path)),
+      unopened_(unopened),
+      env_(*unopened.env),
+      manifest_(manifest_number(current_manifest(env_, path_))) {
   for (const std::string& note : find_notes(path_, env_)) notes_.push_back(read_note(note, env_));
-  if (const auto last = last_sequence_of_tables(path_, unopened)) first_sequence_max_ = *last + 1;
 }
 
 // A batch begins with its sequence number, in eight bytes.
@@ -157,7 +114,9 @@ rocksdb::WalFilter::WalProcessingOption ReplayedLogs::LogRecordFound(unsigned lo
   const std::uint64_t sequence =
       std::uint64_t{little_endian(bytes.substr(4, 4))} << 32 | little_endian(bytes.substr(0, 4));
   const std::string log = name.substr(name.rfind('/') + 1);
-  const bool follows = next_sequence_ ? sequence == *next_sequence_ : sequence <= first_sequence_max_;
+  if (!first_sequence_max_)
+    first_sequence_max_ = last_sequence_of_tables(path_, unopened_).value_or(UINT64_MAX - 1) + 1;
+  const bool follows = next_sequence_ ? sequence == *next_sequence_ : sequence <= *first_sequence_max_;
   const auto separates = [this, number](const FileNumbers& noted) {
     return noted.contains(number) != noted.contains(manifest_);
   };
@@ -171,20 +130,26 @@ rocksdb::WalFilter::WalProcessingOption ReplayedLogs::LogRecordFound(unsigned lo
 
 Result<void> ReplayedLogs::check() const {
   if (withheld_.empty()) return {};
-  const fs::path directory = path_;
+  return fail(two_times_error(path_, env_, {withheld_.begin(), withheld_.end()}));
+}
+
+Error two_times_error(const std::string& path, rocksdb::Env& env, const std::vector<std::string>& logs) {
+  const fs::path directory = path;
   std::string dated;
   std::string to_move;
-  for (const std::string& log : withheld_) {
-    dated.append(dated.empty() ? "" : ", ").append(log + " of " + date_of_file(directory / log, env_));
+  for (const std::string& log : logs) {
+    dated.append(dated.empty() ? "" : ", ").append(log + " of " + date_of_file(directory / log, env));
     to_move.append(log).append(" ");
   }
-  if (env_.FileExists(directory / "SYNCED").ok()) to_move.append("SYNCED ");
-  const std::string manifest = current_manifest(env_, path_);
-  return fail(ErrorCode::data_damaged,
-              "data directory '" + path_ + "' has files of two times, as after a backup was unpacked over it: " +
-                  manifest + " of " + date_of_file(directory / manifest, env_) + " does not lead to " + dated +
-                  ". Nothing was changed. To go on without those later writes, run: cd '" + path_ + "' && mv " +
-                  to_move + "$(mktemp -d later.XXXXXX)");
+  if (env.FileExists(directory / synced_file).ok()) to_move.append(synced_file).append(" ");
+  const std::string manifest = current_manifest(env, path);
+  return {ErrorCode::data_damaged,
+          "data directory '" + path +
+              "' is damaged, or has files of two times, as after a backup was unpacked over it: " + manifest + " of " +
+              date_of_file(directory / manifest, env) + " does not lead to " + dated +
+              ". Nothing was changed. Put back a log file that is missing or was cut off. To go on without those later "
+              "writes, run: cd '" +
+              path + "' && mv " + to_move + "$(mktemp -d later.XXXXXX)"};
 }
 
 }  // namespace armazem::rocks

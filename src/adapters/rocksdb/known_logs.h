@@ -1,14 +1,14 @@
-// Keeps a data directory to one time.
+// Keeps RocksDB's files to one time. log/replay.h does that for our own log.
 //
-// RocksDB replays every log that it finds. If a backup is unpacked over the directory, later logs survive beside the
-// backup's tables, and the result is a state that never existed.
+// RocksDB replays every log that it finds. If a backup is unpacked over a directory of a format before 7, later logs survive
+// beside the backup's tables, and the result is a state that never existed.
 //
-// So each start numbers its files by the clock. Each opening notes the range of its manifests and logs in a file of its
-// own, which no earlier backup can overwrite. A log is not replayed if a range has it but not the current manifest, or
-// the reverse. Each batch must also begin where the last one ended, and the first may leave no gap behind the tables.
+// Each opening of format 6 has noted the range of its manifests and logs in a file of its own, which no earlier backup can
+// overwrite. A log is not replayed if a range has it but not the current manifest, or the reverse. Each batch must also begin
+// where the last one ended, and the first may leave no gap behind the tables.
 #pragma once
 
-#include <rocksdb/file_system.h>
+#include <rocksdb/env.h>
 #include <rocksdb/wal_filter.h>
 
 #include <cstdint>
@@ -24,17 +24,16 @@ namespace armazem::rocks {
 
 struct Engine;
 
-inline constexpr const char* known_logs_prefix = "KNOWN-LOGS-";
-inline constexpr const char* unfinished_note_file = "KNOWN-LOGS.new";
-
-// Writes the note before each new log or manifest. The result is for one opening.
-[[nodiscard]] std::shared_ptr<rocksdb::FileSystem> with_known_logs(const std::shared_ptr<rocksdb::FileSystem>& base);
+inline constexpr const char* known_logs_prefix = "KNOWN-LOGS";
 
 // Lets the numbers of the next opening's files count from the time in milliseconds, so that two copies of a directory do
 // not give one name to different files.
 [[nodiscard]] rocksdb::Status number_files_by_the_clock(const std::string& path, rocksdb::Env& env);
-// Opens the database for writing, and removes the notes that are no longer needed.
-[[nodiscard]] rocksdb::Status open_for_writing(const std::string& path, Engine& engine);
+// Call it when RocksDB has turned its logs into tables.
+void remove_notes_of_logs(const std::string& path, rocksdb::Env& env);
+
+// The current manifest does not lead to these log files. The message says how to move them away.
+[[nodiscard]] Error two_times_error(const std::string& path, rocksdb::Env& env, const std::vector<std::string>& logs);
 
 struct FileNumbers {
   std::uint64_t first = UINT64_MAX;
@@ -60,10 +59,11 @@ class ReplayedLogs final : public rocksdb::WalFilter {
 
  private:
   const std::string path_;
+  const Engine& unopened_;
   rocksdb::Env& env_;
   const std::uint64_t manifest_;
   std::vector<FileNumbers> notes_;
-  std::uint64_t first_sequence_max_ = UINT64_MAX;
+  std::optional<std::uint64_t> first_sequence_max_;  // Only a log with content needs it.
   std::set<std::string> withheld_;
   std::optional<std::uint64_t> next_sequence_;
 };

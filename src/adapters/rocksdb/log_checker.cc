@@ -7,12 +7,11 @@
 #include <cstring>
 #include <optional>
 
+#include "adapters/rocksdb/log/frames.h"
 #include "adapters/rocksdb/log_format.h"
 
 namespace armazem::rocks {
 namespace {
-
-constexpr std::size_t sector_bytes = 512;  // a disk writes this much whole or not at all
 
 bool is_zeros(std::string_view bytes) noexcept {
   return !bytes.empty() && bytes.find_first_not_of('\0') == std::string_view::npos;
@@ -20,13 +19,7 @@ bool is_zeros(std::string_view bytes) noexcept {
 
 bool lacks_a_sector(std::string_view fragment, std::uint64_t offset) noexcept {
   // RocksDB may write the head and the data with two calls.
-  if (is_zeros(fragment.substr(fragment_head_bytes))) return true;
-  for (std::size_t done = 0; done < fragment.size();) {
-    const std::size_t left_in_sector = sector_bytes - (offset + done) % sector_bytes;
-    if (is_zeros(fragment.substr(done, left_in_sector))) return true;
-    done += left_in_sector;
-  }
-  return false;
+  return is_zeros(fragment.substr(fragment_head_bytes)) || has_empty_sector(fragment, offset);
 }
 
 }  // namespace

@@ -1,10 +1,7 @@
-// RocksDB's logs, written over zeros that are already on the disk (docs/design/writes.md).
+// Reads RocksDB's logs, which formats before 7 have written.
 //
-// A sync that makes a file longer must also write the file's metadata, and takes nearly twice as long as one that does
-// not. So a log is kept longer than its content. In return, the file's size no longer says where the content ends, and a
-// power failure can leave any sectors of the last write. Readers get only the part before that.
-//
-// This relies on one rule: each write to a log is synced before the next one begins.
+// They were written over zeros that were already on the disk. So the file's size does not say where the content ends, and a
+// power failure can have left any sectors of the last write. Readers get only the part before that.
 #pragma once
 
 #include <rocksdb/file_system.h>
@@ -18,11 +15,7 @@
 namespace armazem::rocks {
 
 // `base` must keep its files on the real disk, under their names.
-[[nodiscard]] std::shared_ptr<rocksdb::FileSystem> with_padded_logs(const std::shared_ptr<rocksdb::FileSystem>& base);
-
-// Moves each log that RocksDB deletes into this folder of the data directory, where log_reader.h removes it.
-inline constexpr const char* unread_folder = "unread";
-[[nodiscard]] std::shared_ptr<rocksdb::FileSystem> with_kept_logs(const std::shared_ptr<rocksdb::FileSystem>& base);
+[[nodiscard]] std::shared_ptr<rocksdb::FileSystem> with_checked_logs(const std::shared_ptr<rocksdb::FileSystem>& base);
 
 // Reads the open log `path` up to the end of its content, and fails at damage. `files` tells whether a later log has
 // been begun, and must outlive the result.

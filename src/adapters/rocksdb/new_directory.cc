@@ -109,7 +109,6 @@ Result<std::unique_ptr<Engine>> create_database(RocksdbOptions options, const fs
                                              " KiB are free. Make room on that disk");
   }
   options.path = path;
-  options.keeps_logs = false;
   return Engine::open(options, OpenMode::backup, std::make_shared<NoRecovery>());
 }
 
@@ -125,9 +124,7 @@ rocksdb::Status UnloggedWriter::finish() {
 }
 
 rocksdb::Status UnloggedWriter::write_batch() {
-  rocksdb::WriteOptions unlogged;
-  unlogged.disableWAL = true;
-  rocksdb::Status status = target_.db->Write(unlogged, &batch_);
+  rocksdb::Status status = target_.write_unlogged(batch_);
   batch_.Clear();
   return status;
 }

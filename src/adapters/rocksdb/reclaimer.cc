@@ -15,10 +15,10 @@
 namespace armazem::rocks {
 namespace {
 
-// The logs shrink this long before the reserve is reached, so that no write is refused because of them.
+// Compactions get smaller this long before the reserve is reached.
 constexpr std::uint64_t nearly_full_bytes = std::uint64_t{64} << 20;
 constexpr std::uint64_t short_log_bytes = std::uint64_t{8} << 20;
-constexpr std::uint64_t short_change_log_bytes = std::uint64_t{16} << 20;  // It must hold two of its write buffers.
+constexpr std::uint64_t shortest_log_bytes = std::uint64_t{1} << 20;
 constexpr std::uint64_t small_compaction_bytes = std::uint64_t{16} << 20;  // It must fit what is left of the reserve.
 constexpr std::uint64_t merged_bytes_max = std::uint64_t{16} << 20;  // All writes wait for a merge.
 // RocksDB slows all writes down when 20 flushed tables wait for a compaction, and stops them at 36.
@@ -61,6 +61,11 @@ std::vector<rocksdb::SstFileMetaData> newest_tables(const Engine& engine, Family
   return found.levels.front().files;
 }
 
+bool is_writing_tables(const Engine& engine) {
+  return engine.property(records_at, rocksdb::DB::Properties::kNumImmutableMemTable) > 0 ||
+         engine.property(records_at, rocksdb::DB::Properties::kNumRunningFlushes) > 0;
+}
+
 std::uint64_t table_bytes(const Engine& engine, FamilyIndex family) {
   return engine.property(family, rocksdb::DB::Properties::kLiveSstFilesSize);
 }
@@ -72,7 +77,7 @@ std::optional<std::uint64_t> median_tombstone_ms(const Engine& engine, const std
   const std::uint64_t stride = 1 + table_bytes(engine, tombstones_at) / bytes_per_step;
   rocksdb::ReadOptions read;
   read.fill_cache = false;
-  const std::unique_ptr<rocksdb::Iterator> at(engine.db->NewIterator(read, engine.tombstones()));
+  const std::unique_ptr<rocksdb::Iterator> at(engine.db->NewIterator(read, engine.families[tombstones_at]));
   std::vector<std::uint64_t> times;
   std::uint64_t count = 0;
   for (at->SeekToFirst(); at->Valid() && !is_cancelled; at->Next()) {
@@ -118,7 +123,7 @@ void Reclaimer::tick() {
   if (is_worth_evicting() && !(compacts && has_just_evicted_)) return begin_eviction();
   if (!compacts) return;
   has_just_evicted_ = false;
-  if (logged_bytes_ >= short_log_bytes || disk_.is_full()) flush_all();
+  if (logged_bytes_ >= short_log_bytes || disk_.is_full()) checkpoint();
   garbage_bytes_ = written_bytes_ = 0;
   has_compacted_ = true;
   was_quiet_ = is_quiet;
@@ -169,24 +174,24 @@ void Reclaimer::evict_tombstones() {
 
 // ---- logs
 
-bool Reclaimer::is_flushing() const {
-  return engine_.property(records_at, rocksdb::DB::Properties::kNumImmutableMemTable) > 0 ||
-         engine_.property(records_at, rocksdb::DB::Properties::kNumRunningFlushes) > 0;
-}
+bool Reclaimer::is_flushing() const { return engine_.log->is_freeing() || is_writing_tables(engine_); }
 
+// The log takes an eighth of the room, so that no write is refused because of it. Deep in the reserve, even a short one
+// would take all the room that workers have.
 void Reclaimer::shorten_logs() {
-  const bool is_nearly_full = !disk_.has_spare(nearly_full_bytes);
-  // Deep in the reserve, a log of that length would take all the room that workers have.
-  const bool takes_the_room =
-      is_nearly_full && disk_.is_full() && logged_bytes_ >= std::max(disk_.writable_bytes() / 2, short_log_bytes / 8);
-  if ((is_nearly_full && logged_bytes_ >= short_log_bytes) || takes_the_room) flush_all();
   const std::uint64_t usual = options_.change_log_bytes_max;
-  if (is_saving_room_ ? !disk_.has_spare(nearly_full_bytes + usual) : !is_nearly_full) return;
+  const std::uint64_t writable = disk_.writable_bytes();
+  const std::uint64_t room = disk_.free_bytes() + engine_.history->bytes();
+  const std::uint64_t least = std::clamp(writable / 32, shortest_log_bytes, short_log_bytes / 2);
+  const std::uint64_t kept = std::max((room - std::min(room, disk_.kept_bytes())) / 8, least);
+  engine_.log->keep_at_most(std::min(usual, kept));
+  const std::uint64_t logged_max =
+      std::min(std::max(kept, short_log_bytes), std::max(writable / 4, shortest_log_bytes));
+  if (kept < usual && logged_bytes_ >= logged_max) checkpoint();
+
+  if (is_saving_room_ ? !disk_.has_spare(nearly_full_bytes + usual) : disk_.has_spare(nearly_full_bytes)) return;
   if (!disk_.has_room_for(0)) return;  // RocksDB writes its options to a file.
   is_saving_room_ = !is_saving_room_;
-  const std::uint64_t bytes = is_saving_room_ ? std::min(usual, short_change_log_bytes) : usual;
-  const std::string bound = "{max_table_files_size=" + std::to_string(bytes) + "}";
-  engine_.db->SetOptions(engine_.changes(), {{"compaction_options_fifo", bound}}).PermitUncheckedError();
   const std::string compaction_bytes = std::to_string(
       is_saving_room_ ? small_compaction_bytes : engine_.wanted[records_at].options.max_compaction_bytes);
   engine_.db->SetOptions(engine_.records(), {{"max_compaction_bytes", compaction_bytes}}).PermitUncheckedError();
@@ -204,14 +209,11 @@ bool Reclaimer::limit_waiting_tables() {
   return has_few;
 }
 
-// A write-ahead log stays until each family has flushed its part of it. A failure reaches Database's listener.
-void Reclaimer::flush_all() {
-  if (!disk_.has_room_for(0) || is_flushing() || !limit_waiting_tables()) return;
+// A failure reaches Database's listener.
+void Reclaimer::checkpoint() {
+  if (!disk_.has_room_for(0) || is_writing_tables(engine_) || !limit_waiting_tables()) return;
   logged_bytes_ = 0;
-  rocksdb::FlushOptions in_background;
-  in_background.wait = false;
-  in_background.allow_write_stall = true;
-  engine_.db->Flush(in_background, engine_.families).PermitUncheckedError();
+  engine_.log->request_checkpoint();
 }
 
 // ---- compactions
@@ -270,9 +272,7 @@ void Reclaimer::begin_in_background(std::function<void()> work) {
 // unless there is only one level. But it begins with the newest deletes, so it can fit where RocksDB's own choice does not.
 void Reclaimer::compact(FamilyIndex family) {
   rocksdb::ColumnFamilyHandle* const handle = engine_.families[family];
-  rocksdb::FlushOptions at_once;
-  at_once.allow_write_stall = true;
-  if (!engine_.db->Flush(at_once, handle).ok()) return;
+  if (!engine_.write_back->spill(record_parts).ok() || !engine_.flush({family}).ok()) return;
   if (!disk_.has_spare(table_bytes(engine_, family)) && !push_tables_down(family)) return;
   rocksdb::CompactRangeOptions options;
   options.exclusive_manual_compaction = false;

@@ -1,7 +1,7 @@
 // Frees the space of deleted data. RocksDB alone does that only while writes keep coming (docs/design/full-disk.md).
 //
 // It compacts when enough was deleted, which also removes the markers of deleted keys that lists would step over. When
-// the disk is nearly full, it keeps the write-ahead log and the change log short, and compactions small. It then also
+// the disk is nearly full, it keeps the log short, and compactions small. It then also
 // evicts the older half of the tombstones, again and again, until there is room or they are few.
 //
 // Thread rule: the writer's strand. Compactions run on a thread of its own.
@@ -45,7 +45,7 @@ class Reclaimer {
   void shorten_logs();
   // Returns false if a further flush could make RocksDB stop all writes.
   bool limit_waiting_tables();
-  void flush_all();
+  void checkpoint();
   [[nodiscard]] bool is_worth_compacting(bool is_quiet) const;
   [[nodiscard]] bool is_worth_evicting() const;
   void begin_eviction();
@@ -61,7 +61,7 @@ class Reclaimer {
   const RocksdbOptions& options_;
   const TimeSource& time_;
 
-  std::uint64_t logged_bytes_ = 0;  // It counts since the last `flush_all`.
+  std::uint64_t logged_bytes_ = 0;  // It counts since the last `checkpoint`.
   // These two count since the last compaction of `records` began.
   std::uint64_t garbage_bytes_ = 0;
   std::uint64_t written_bytes_ = 0;

@@ -22,7 +22,6 @@ constexpr std::array<std::string_view, 12> content_types = {"application/json",
                                                             "image/png",
                                                             "image/jpeg",
                                                             "application/x-protobuf"};
-constexpr char spelled_out = 0;
 
 constexpr std::uint8_t record_format = 1;
 // These bits are added to the format.
@@ -75,7 +74,11 @@ void append_head(std::string& out, const Record& record, std::uint64_t lead_ms, 
   if (record.expires_at_ms) put_varint(out, *record.expires_at_ms);
   if (lead_ms != 0) put_varint(out, lead_ms);
   if (removal != 0) put_varint(out, removal);
-  if (!record.tombstone) put_content_type(out, record.value.content_type);
+  if (!record.tombstone) {
+    const std::uint8_t type = code_of_content_type(record.value.content_type);
+    out.push_back(static_cast<char>(type));
+    if (type == spelled_out) put_text(out, record.value.content_type);
+  }
   if (code >= long_history) put_varint(out, length);
   out.append(record.history.bytes());
 }
@@ -120,11 +123,9 @@ Result<Record> decode(std::string_view stored) {
   return std::move(head->record);
 }
 
-void put_content_type(std::string& out, std::string_view type) {
+std::uint8_t code_of_content_type(std::string_view type) noexcept {
   const auto known = std::ranges::find(content_types, type);
-  const bool has_code = known != content_types.end();
-  out.push_back(has_code ? static_cast<char>(known - content_types.begin() + 1) : spelled_out);
-  if (!has_code) put_text(out, type);
+  return known != content_types.end() ? static_cast<std::uint8_t>(known - content_types.begin() + 1) : spelled_out;
 }
 
 bool read_content_type(ByteReader& in, std::string& type) {

@@ -17,7 +17,7 @@
 //   -      value: all the rest; empty in a tombstone
 //
 // Varints are LEB128, shortest form only. The value comes last, so that it goes into a write without another copy.
-// There is no checksum of our own: RocksDB checks one over every block and log record that it reads from disk. What is
+// A record has no checksum of its own: each of RocksDB's blocks and each frame of the log has one. What is
 // checked here is the form, every byte of it, so that wrong bytes become data_damaged and never a wrong record.
 //
 // `tombstones`: the same, for the tombstones of keys that are not internal. One counts only while `records` lacks its key.
@@ -57,8 +57,9 @@ struct StoredRecord {
 // The whole record, value copied once.
 [[nodiscard]] Result<Record> decode(std::string_view stored);
 
-// Also part of the change log's entries.
-void put_content_type(std::string& out, std::string_view type);
+// Also part of the change log's entries. The text follows the code `spelled_out`.
+inline constexpr std::uint8_t spelled_out = 0;
+[[nodiscard]] std::uint8_t code_of_content_type(std::string_view type) noexcept;
 // False: not the form of one.
 [[nodiscard]] bool read_content_type(ByteReader& in, std::string& type);
 

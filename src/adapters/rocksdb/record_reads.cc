@@ -1,7 +1,6 @@
 #include "adapters/rocksdb/record_reads.h"
 
 #include <rocksdb/iostats_context.h>
-#include <rocksdb/snapshot.h>
 
 #include <algorithm>
 #include <memory>
@@ -33,72 +32,78 @@ class ReadMeter {
   std::size_t value_bytes_ = 0;
 };
 
-bool may_hide_records(const Engine& engine, const rocksdb::Snapshot* snapshot) {
-  const rocksdb::SequenceNumber from = engine.hides_nothing_from;
-  return from == Engine::not_yet || (snapshot != nullptr && snapshot->GetSequenceNumber() < from);
+bool may_hide_records(const Engine& engine, const Moment& moment) {
+  return moment.position < engine.hides_nothing_from;
 }
 
-// Calls `take` with the StoredRecord, if there is one.
+Lookup overtaken(const Moment& moment) noexcept {
+  moment.is_overtaken = true;
+  return Lookup::later;
+}
+
+// Calls `take(stored, is_written)` with the StoredRecord, if there is one.
 template <class Take>
-Result<Lookup> find_stored(const Engine& engine, std::string_view key, rocksdb::ReadTier tier,
-                           const rocksdb::Snapshot* snapshot, const Take& take) {
-  const auto take_record = [&take](std::string_view stored) -> Result<Lookup> {
+Result<Lookup> find_stored(const Engine& engine, std::string_view key, rocksdb::ReadTier tier, const Moment& moment,
+                           const Take& take) {
+  const auto take_record = [&take](std::string_view stored, bool is_written) -> Result<Lookup> {
     Result<StoredRecord> head = decode_head(stored);
     if (!head) return fail(std::move(head.error()));
-    take(*head);
+    take(*head, is_written);
     return Lookup::done;
   };
-  std::optional<HotRecords::Ticket> ticket;
-  if (snapshot == nullptr) {
+  const bool asks_table = moment.snapshot == nullptr;
+  if (asks_table) {
     Result<Lookup> taken = Lookup::done;
-    ticket = engine.hot->find(key, [&](std::string_view stored) { taken = take_record(stored); });
-    if (!ticket) return taken;
+    const auto found = engine.table->find(KeySpace::records, key, moment.position, [&](const RecordTable::Held& held) {
+      if (held.kind != OperationKind::removal) taken = take_record(held.value, held.is_written);
+    });
+    if (found == RecordTable::Found::overtaken) return overtaken(moment);
+    if (found == RecordTable::Found::yes) return taken;
   }
   stop_counting();
   rocksdb::ReadOptions read;
-  read.snapshot = snapshot;
+  read.snapshot = moment.snapshot;
   read.read_tier = tier;
   rocksdb::PinnableSlice stored;
-  rocksdb::Status status = engine.find(read, key, stored);
+  OperationKind kind{};
+  rocksdb::Status status = engine.find_spilled(read, key, stored, kind);
   // A block is missing, and its table is open. Otherwise this thread could wait for another one that opens the table.
   if (status.IsIncomplete() && engine.has_table_files) {
     read.read_tier = rocksdb::kReadAllTier;
     no_waiting = true;
-    status = engine.find(read, key, stored);
+    status = engine.find_spilled(read, key, stored, kind);
     no_waiting = false;
   }
-  if (status.IsIncomplete() || status.IsBusy()) return Lookup::needs_disk;
+  if (status.IsIncomplete() || status.IsBusy()) return Lookup::later;
   // When the table itself is not open, RocksDB (7.8) says OK with an empty value. A record is never empty.
-  if (status.ok() && stored.empty() && tier == rocksdb::kBlockCacheTier) return Lookup::needs_disk;
-  if (status.IsNotFound()) return Lookup::done;
-  if (!status.ok()) return fail(to_error(status, "reading a record"));
-  if (ticket) engine.hot->offer(key, stored.ToStringView(), *ticket);
-  return take_record(stored.ToStringView());
+  if (status.ok() && stored.empty() && tier == rocksdb::kBlockCacheTier) return Lookup::later;
+  if (!status.ok() && !status.IsNotFound()) return fail(to_error(status, "reading a record"));
+  const auto offered = status.ok() ? std::optional(Operation{kind, key, stored.ToStringView()}) : std::nullopt;
+  if (asks_table && !engine.table->offer(key, offered, moment.position)) return overtaken(moment);
+  return status.ok() ? take_record(stored.ToStringView(), false) : Lookup::done;
 }
 
 }  // namespace
 
-Result<Lookup> find_removals(const Engine& engine, rocksdb::ReadTier tier, const rocksdb::Snapshot* snapshot,
-                             RangeRemovals& into) {
+Result<Lookup> find_removals(const Engine& engine, rocksdb::ReadTier tier, const Moment& moment, RangeRemovals& into) {
   Result<RangeRemovals> found;
-  const auto take = [&found](const StoredRecord& stored) { found = RangeRemovals::decode(stored.value); };
-  Result<Lookup> lookup = find_stored(engine, range_removals_key, tier, snapshot, take);
+  const auto take = [&found](const StoredRecord& stored, bool /*is_written*/) {
+    found = RangeRemovals::decode(stored.value);
+  };
+  Result<Lookup> lookup = find_stored(engine, range_removals_key, tier, moment, take);
   if (!found) return fail(std::move(found.error()));
   into = std::move(*found);
   return lookup;
 }
 
-// The ranges and the record must be of one moment. A removal that begins during the call may be taken to follow it.
-Result<Lookup> find_record(const Engine& engine, std::string_view key, rocksdb::ReadTier tier,
-                           std::optional<Record>& into, bool with_value, const rocksdb::Snapshot* snapshot) {
+Result<Lookup> find_record(const Engine& engine, std::string_view key, rocksdb::ReadTier tier, const Moment& moment,
+                           std::optional<Record>& into, bool with_value) {
   RangeRemovals removals;
-  std::optional<rocksdb::ManagedSnapshot> moment;
-  if (may_hide_records(engine, snapshot) && !Key::is_internal(key)) {
-    if (snapshot == nullptr) snapshot = moment.emplace(engine.db).snapshot();
-    Result<Lookup> lookup = find_removals(engine, tier, snapshot, removals);
+  if (may_hide_records(engine, moment) && !Key::is_internal(key)) {
+    Result<Lookup> lookup = find_removals(engine, tier, moment, removals);
     if (!lookup || *lookup != Lookup::done) return lookup;
   }
-  return find_stored(engine, key, tier, snapshot, [&](StoredRecord& stored) {
+  return find_stored(engine, key, tier, moment, [&](StoredRecord& stored, bool /*is_written*/) {
     if (!removals.empty() && removals.hides(key, stored)) {
       into = removals.tombstone_for(key, stored);
       return;
@@ -109,49 +114,46 @@ Result<Lookup> find_record(const Engine& engine, std::string_view key, rocksdb::
 }
 
 bool show_live_values(const Engine& engine, std::span<const std::string_view> keys, ReadTime time, ValueSink& sink) {
-  const rocksdb::SequenceNumber before = engine.db->GetLatestSequenceNumber();
-  if (may_hide_records(engine, nullptr)) return false;
+  const Moment moment = engine.write_back->now();
+  if (may_hide_records(engine, moment)) return false;
   LoopTime loop_time;
   for (std::size_t i = 0; i < keys.size(); ++i) {
-    if (i % HotRecords::prefetched_keys_max == 0) engine.hot->prefetch(keys.subspan(i));
+    if (i % RecordTable::prefetched_keys_max == 0) engine.table->prefetch(keys.subspan(i));
     bool is_live = false;
     bool goes_on = true;
-    const auto show = [&](const StoredRecord& stored) {
+    const auto show = [&](const StoredRecord& stored, bool /*is_written*/) {
       const Record& record = stored.record;
       is_live = record.live_at(time.now_ms);
       goes_on = is_live ? sink.take(record.value.content_type, stored.value) : !time.may_be_renewed(record);
     };
-    const Result<Lookup> lookup = find_stored(engine, keys[i], rocksdb::kBlockCacheTier, nullptr, show);
+    const Result<Lookup> lookup = find_stored(engine, keys[i], rocksdb::kBlockCacheTier, moment, show);
     loop_time.add_lookup(0);
     if (!lookup || *lookup != Lookup::done || !goes_on || loop_time.is_over()) return false;
     if (!is_live) sink.take_absent();
   }
-  return keys.size() == 1 || engine.db->GetLatestSequenceNumber() == before;
+  return true;
 }
 
 namespace {
 
 Result<ScanPage> scan_range(const Engine& engine, const ScanRequest& request, const KeyRange& range,
-                            std::uint64_t batch_ms, bool& in_doubt, const rocksdb::Snapshot* snapshot) {
+                            std::uint64_t batch_ms, bool& in_doubt, const FixedMoment& fixed) {
   if (auto checked = check_page(request.limit, limits::scan_entries_max); !checked) return fail(checked.error());
-  std::optional<rocksdb::ManagedSnapshot> moment;
-  if (snapshot == nullptr) snapshot = moment.emplace(engine.db).snapshot();
   RangeRemovals removals;
-  if (may_hide_records(engine, snapshot)) {
-    const Result<Lookup> lookup = find_removals(engine, rocksdb::kReadAllTier, snapshot, removals);
+  if (const Moment moment = fixed.moment(); may_hide_records(engine, moment)) {
+    const Result<Lookup> lookup = find_removals(engine, rocksdb::kReadAllTier, moment, removals);
     if (!lookup) return fail(lookup.error());
   }
   const rocksdb::Slice end = range.end;
   rocksdb::ReadOptions read;
   read.fill_cache = false;  // a scan must not evict blocks that are read all the time
   read.iterate_upper_bound = &end;
-  read.snapshot = snapshot;
 
   ScanPage page;
   std::size_t bytes = 0;
   std::size_t scanned = 0;
   ReadMeter meter;
-  const std::unique_ptr<rocksdb::Iterator> at(engine.db->NewIterator(read, engine.records()));
+  const std::unique_ptr<rocksdb::Iterator> at = fixed.iterate(records_at, read);
   for (at->Seek(range.first); at->Valid(); at->Next(), ++scanned) {
     page.read_bytes = meter.add(at->value().size());
     // Checked before an entry and not after it, so that the last page knows that it is the last.
@@ -178,19 +180,21 @@ Result<ScanPage> scan_range(const Engine& engine, const ScanRequest& request, co
 }  // namespace
 
 Result<ScanPage> scan_page(const Engine& engine, const ScanRequest& request, std::uint64_t batch_ms, bool& in_doubt,
-                           const rocksdb::Snapshot* snapshot) {
-  return scan_range(engine, request, key_range(request), batch_ms, in_doubt, snapshot);
+                           const FixedMoment& moment) {
+  return scan_range(engine, request, key_range(request), batch_ms, in_doubt, moment);
 }
 
 // ---- for transactions
 
-Slot::State EngineSource::load(std::string_view key, std::optional<Record>& record) {
+template <class Find>
+Slot::State EngineSource::load(const Find& find) {
   has_stopped_ =
       has_stopped_ || failure_ || (options_.is_on_loop && (++loads_ > loads_on_loop_max || loop_time_.is_over()));
   if (has_stopped_) return Slot::State::not_loaded;
   const rocksdb::ReadTier tier = options_.is_on_loop ? rocksdb::kBlockCacheTier : rocksdb::kReadAllTier;
-  Result<Lookup> lookup = find_record(engine_, key, tier, record, true, options_.snapshot);
-  loop_time_.add_lookup(record ? record->value.bytes.size() : 0);
+  std::size_t value_bytes = 0;
+  Result<Lookup> lookup = find(tier, value_bytes);
+  loop_time_.add_lookup(value_bytes);
   if (lookup && *lookup == Lookup::done) return Slot::State::loaded;
   if (!lookup && lookup.error().code == ErrorCode::data_damaged) return Slot::State::damaged;
   if (!lookup) fail_with(std::move(lookup.error()));
@@ -199,27 +203,37 @@ Slot::State EngineSource::load(std::string_view key, std::optional<Record>& reco
 }
 
 void EngineSource::load_record(Slot& slot) {
-  slot.state = load(slot.key->text(), slot.record);
+  slot.state = load([&](rocksdb::ReadTier tier, std::size_t& value_bytes) {
+    Result<Lookup> lookup = find_record(engine_, slot.key->text(), tier, moment_, slot.record);
+    if (slot.record) value_bytes = slot.record->value.bytes.size();
+    return lookup;
+  });
   slot.has_value = slot.state == Slot::State::loaded;
   in_doubt_ = in_doubt_ || (slot.record && options_.time && options_.time->may_be_renewed(*slot.record));
 }
 
 void EngineSource::load_page(PageSlot& page) {
-  std::optional<Record> record;
-  page.state = load(page.name.key().text(), record);
-  if (record) {
-    page.bytes = std::move(record->value.bytes);
-  } else if (page.state == Slot::State::loaded) {
-    page.state = Slot::State::damaged;
-  }
+  const PageName::KeyBytes key = page.name.key_bytes();
+  bool exists = false;
+  page.state = load([&](rocksdb::ReadTier tier, std::size_t& value_bytes) {
+    return find_stored(engine_, {key.data(), key.size()}, tier, moment_,
+                       [&](const StoredRecord& stored, bool is_written) {
+                         exists = true;
+                         value_bytes = stored.value.size();
+                         page.bytes = stored.value;
+                         page.is_checked = is_written;
+                       });
+  });
+  if (!exists && page.state == Slot::State::loaded) page.state = Slot::State::damaged;
 }
 
 std::optional<KeyListing> EngineSource::list_keys(const KeyQuery& query) {
-  has_stopped_ = has_stopped_ || failure_ || options_.is_on_loop;
+  moment_.needs_fixing = moment_.fixed == nullptr;
+  has_stopped_ = has_stopped_ || failure_ || moment_.needs_fixing;
   if (has_stopped_) return std::nullopt;
   const std::uint64_t batch_ms = options_.time ? options_.time->batch_ms : query.now_ms;
   Result<ScanPage> page =
-      scan_range(engine_, scan_request_of(query), key_range(query), batch_ms, in_doubt_, options_.snapshot);
+      scan_range(engine_, scan_request_of(query), key_range(query), batch_ms, in_doubt_, *moment_.fixed);
   if (page) return listing_of(*page);
   if (page.error().code == ErrorCode::data_damaged) return KeyListing{.is_damaged = true};
   fail_with(std::move(page.error()));

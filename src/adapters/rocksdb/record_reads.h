@@ -18,35 +18,58 @@
 namespace armazem::rocks {
 
 // How a lookup ended that did not fail.
-enum class Lookup : std::uint8_t { done, needs_disk };
+enum class Lookup : std::uint8_t { done, later };
 
-// `needs_disk`: not all of it is in memory, and the tier does not allow the disk. A record that a removed range hides
-// is found as its tombstone.
+// `later`: not all of it is in memory and the tier does not allow the disk, or the moment was overtaken. A record that a
+// removed range hides is found as its tombstone.
 [[nodiscard]] Result<Lookup> find_record(const Engine& engine, std::string_view key, rocksdb::ReadTier tier,
-                                         std::optional<Record>& into, bool with_value = true,
-                                         const rocksdb::Snapshot* snapshot = nullptr);
+                                         const Moment& moment, std::optional<Record>& into, bool with_value = true);
+
+// These two return `read(moment)` for a moment that is not overtaken. They call it again if one is.
+// On an event loop, it may return a read that has given up. The second try holds the writer up, which is why it succeeds.
+template <class Read>
+auto read_on_loop(const Engine& engine, const Read& read) {
+  const Moment moment = engine.write_back->now();
+  auto found = read(moment);
+  if (!moment.is_overtaken) return found;
+  if (const auto pause = engine.write_back->try_pause()) found = read(engine.write_back->now());
+  return found;
+}
+// Fixing a moment makes RocksDB take all dirty entries, so it is the last resort.
+template <class Read>
+auto read_on_thread(const Engine& engine, const Read& read, int tries_without_fixing = 2) {
+  for (int tried = 0; tried < tries_without_fixing; ++tried) {
+    if (tried > 0) engine.write_back->let_batch_end();
+    const Moment moment = engine.write_back->now();
+    auto found = read(moment);
+    if (moment.needs_fixing) break;
+    if (!moment.is_overtaken) return found;
+  }
+  const FixedMoment fixed = engine.write_back->fix(record_parts);
+  return read(fixed.moment());
+}
 
 // See Store::show_values.
 [[nodiscard]] bool show_live_values(const Engine& engine, std::span<const std::string_view> keys, ReadTime time,
                                     ValueSink& sink);
 
-[[nodiscard]] Result<Lookup> find_removals(const Engine& engine, rocksdb::ReadTier tier,
-                                           const rocksdb::Snapshot* snapshot, RangeRemovals& into);
+[[nodiscard]] Result<Lookup> find_removals(const Engine& engine, rocksdb::ReadTier tier, const Moment& moment,
+                                           RangeRemovals& into);
 
 // Sets `in_doubt` if it leaves out a record that the batch of the time `batch_ms` may renew.
 [[nodiscard]] Result<ScanPage> scan_page(const Engine& engine, const ScanRequest& request, std::uint64_t batch_ms,
-                                         bool& in_doubt, const rocksdb::Snapshot* snapshot = nullptr);
+                                         bool& in_doubt, const FixedMoment& moment);
 
-// It says "later" only if it has failed, or may not wait for the disk. It then loads nothing more.
+// It says "later" only if it has failed, may not wait for the disk, or needs another moment. It then loads nothing more.
 class EngineSource : public RecordSource {
  public:
   struct Options {
     bool is_on_loop = false;  // It then loads only what is in memory, and only a little of it.
-    const rocksdb::Snapshot* snapshot = nullptr;  // Without it, each record is read as it is at its turn.
     std::optional<ReadTime> time = {};  // The writer needs none.
   };
-  // `engine` must outlive the source.
-  EngineSource(const Engine& engine, Options options) noexcept : engine_(engine), options_(options) {}
+  // `engine` and `moment` must outlive the source.
+  EngineSource(const Engine& engine, const Moment& moment, Options options) noexcept
+      : engine_(engine), moment_(moment), options_(options) {}
 
   void load_record(Slot& slot) override;
   void load_page(PageSlot& page) override;
@@ -61,9 +84,12 @@ class EngineSource : public RecordSource {
   void fail_with(Error error) { failure_ = std::move(error); }
 
  private:
-  [[nodiscard]] Slot::State load(std::string_view key, std::optional<Record>& record);
+  // `find(tier, value_bytes)` looks one record up.
+  template <class Find>
+  [[nodiscard]] Slot::State load(const Find& find);
 
   const Engine& engine_;
+  const Moment& moment_;
   const Options options_;
   std::size_t loads_ = 0;
   LoopTime loop_time_;

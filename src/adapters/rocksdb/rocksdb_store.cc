@@ -1,13 +1,12 @@
 #include "adapters/rocksdb/rocksdb_store.h"
 
-#include <rocksdb/snapshot.h>
-
 #include <boost/container/static_vector.hpp>
 
 #include <algorithm>
 #include <optional>
 
 #include "adapters/common/store_rules.h"
+#include "adapters/rocksdb/change_log.h"
 #include "adapters/rocksdb/commit/batch_clock.h"
 #include "adapters/rocksdb/database.h"
 #include "adapters/rocksdb/database_source.h"
@@ -29,28 +28,38 @@ using Found = Result<std::optional<Record>>;
 // Keys of one read that an event loop looks up itself: less than a millisecond.
 constexpr std::size_t inline_max = 256;
 
-// nullopt: it needs the disk.
-std::optional<Found> find_key(const Engine& engine, std::string_view key, rocksdb::ReadTier tier) {
+// nullopt: it needs the disk, or another moment.
+std::optional<Found> find_key_at(const Engine& engine, std::string_view key, rocksdb::ReadTier tier, const Moment& moment) {
   std::optional<Found> found(std::in_place);
-  Result<Lookup> lookup = find_record(engine, key, tier, **found);
+  Result<Lookup> lookup = find_record(engine, key, tier, moment, **found);
   if (!lookup) {
     found = Found(fail(std::move(lookup.error())));
-  } else if (*lookup == Lookup::needs_disk) {
+  } else if (*lookup == Lookup::later) {
     found.reset();
   }
   return found;
 }
 
-void prefetch(const Engine& engine, std::span<const DeclaredKey> keys) {
-  boost::container::static_vector<std::string_view, HotRecords::prefetched_keys_max> first;
-  for (const DeclaredKey& one : keys.first(std::min(keys.size(), first.capacity()))) first.emplace_back(one.key.text());
-  engine.hot->prefetch({first.data(), first.size()});
+// The tier says whether the caller is an event loop.
+template <class Read>
+auto read_at_one_moment(const Engine& engine, rocksdb::ReadTier tier, const Read& read) {
+  return tier == rocksdb::kBlockCacheTier ? read_on_loop(engine, read) : read_on_thread(engine, read);
 }
 
-// Without `moment`, each key is read as it is at its turn. nullopt: as above.
+std::optional<Found> find_key(const Engine& engine, std::string_view key, rocksdb::ReadTier tier) {
+  return read_at_one_moment(engine, tier, [&](const Moment& moment) { return find_key_at(engine, key, tier, moment); });
+}
+
+void prefetch(const Engine& engine, std::span<const DeclaredKey> keys) {
+  boost::container::static_vector<std::string_view, RecordTable::prefetched_keys_max> first;
+  for (const DeclaredKey& one : keys.first(std::min(keys.size(), first.capacity()))) first.emplace_back(one.key.text());
+  engine.table->prefetch({first.data(), first.size()});
+}
+
+// nullopt: as above.
 std::optional<Result<Snapshot>> find_records_at(const Engine& engine, std::span<const DeclaredKey> keys,
                                                 std::size_t bytes_max, rocksdb::ReadTier tier, std::uint64_t now_ms,
-                                                const rocksdb::Snapshot* moment) {
+                                                const Moment& moment) {
   Snapshot snapshot{now_ms, {}};
   snapshot.records.reserve(keys.size());
   std::size_t bytes = 0;
@@ -58,11 +67,11 @@ std::optional<Result<Snapshot>> find_records_at(const Engine& engine, std::span<
   for (const auto& [key, with_value, is_overwritten] : keys) {
     if (tier == rocksdb::kBlockCacheTier && loop_time.is_over()) return std::nullopt;
     const std::size_t index = snapshot.records.size();
-    if (moment == nullptr && index % HotRecords::prefetched_keys_max == 0) prefetch(engine, keys.subspan(index));
+    if (moment.snapshot == nullptr && index % RecordTable::prefetched_keys_max == 0) prefetch(engine, keys.subspan(index));
     std::optional<Record>& record = snapshot.records.emplace_back();
-    Result<Lookup> lookup = find_record(engine, key.text(), tier, record, with_value, moment);
+    Result<Lookup> lookup = find_record(engine, key.text(), tier, moment, record, with_value);
     if (!lookup) return Result<Snapshot>(fail(std::move(lookup.error())));
-    if (*lookup == Lookup::needs_disk) return std::nullopt;
+    if (*lookup == Lookup::later) return std::nullopt;
     const std::size_t value_bytes = record ? record->value.bytes.size() : 0;
     loop_time.add_lookup(value_bytes);
     bytes += value_bytes;
@@ -71,17 +80,11 @@ std::optional<Result<Snapshot>> find_records_at(const Engine& engine, std::span<
   return snapshot;
 }
 
-// Hot records have no snapshots. But a few keys are usually read between two writes, and that is one moment, too.
 std::optional<Result<Snapshot>> find_records(const Engine& engine, std::span<const DeclaredKey> keys,
                                              std::size_t bytes_max, rocksdb::ReadTier tier, std::uint64_t now_ms) {
-  if (keys.size() == 1) return find_records_at(engine, keys, bytes_max, tier, now_ms, nullptr);
-  if (keys.size() <= inline_max) {
-    const rocksdb::SequenceNumber before = engine.db->GetLatestSequenceNumber();
-    auto found = find_records_at(engine, keys, bytes_max, tier, now_ms, nullptr);
-    if (!found || engine.db->GetLatestSequenceNumber() == before) return found;
-  }
-  rocksdb::ManagedSnapshot moment(engine.db);
-  return find_records_at(engine, keys, bytes_max, tier, now_ms, moment.snapshot());
+  return read_at_one_moment(engine, tier, [&](const Moment& moment) {
+    return find_records_at(engine, keys, bytes_max, tier, now_ms, moment);
+  });
 }
 
 bool may_be_renewed(const Result<Snapshot>& found, ReadTime time) noexcept {
@@ -95,22 +98,18 @@ struct ReadOutcome {
   bool in_doubt = false;  // See EngineSource::is_in_doubt.
 };
 
-Result<ReadOutcome> run_on_engine(const Engine& engine, Transaction& transaction, std::size_t bytes_max,
-                                  EngineSource::Options options, ReadTime time) {
-  options.time = time;
-  EngineSource source(engine, options);
+Result<ReadOutcome> run_on_engine(const Engine& engine, const Moment& moment, Transaction& transaction,
+                                  std::size_t bytes_max, ReadTime time, bool is_on_loop = false) {
+  EngineSource source(engine, moment, {is_on_loop, time});
   const Ending ending = run_on_source(transaction, source, time.now_ms, bytes_max);
   if (const std::optional<Error>& failure = source.failure()) return fail(*failure);
   return ReadOutcome{ending, source.is_in_doubt()};
 }
 
-// As in `find_records`, it first tries to end between two writes.
 Result<ReadOutcome> run_on_loop(const Engine& engine, Transaction& transaction, std::size_t bytes_max, ReadTime time) {
-  const rocksdb::SequenceNumber before = engine.db->GetLatestSequenceNumber();
-  Result<ReadOutcome> done = run_on_engine(engine, transaction, bytes_max, {.is_on_loop = true}, time);
-  if (!done || done->ending == Ending::postponed || engine.db->GetLatestSequenceNumber() == before) return done;
-  rocksdb::ManagedSnapshot moment(engine.db);
-  return run_on_engine(engine, transaction, bytes_max, {.is_on_loop = true, .snapshot = moment.snapshot()}, time);
+  return read_on_loop(engine, [&](const Moment& moment) {
+    return run_on_engine(engine, moment, transaction, bytes_max, time, true);
+  });
 }
 
 class EmbeddedStore final : public RocksdbStore {
@@ -182,7 +181,9 @@ class EmbeddedStore final : public RocksdbStore {
   Task<Result<ScanPage>> scan(ScanRequest request, Deadline deadline) override {
     const std::uint64_t batch_ms = batch_clock_.batch_ms();
     bool in_doubt = false;
-    const auto read = [&](const Engine& engine) { return scan_page(engine, request, batch_ms, in_doubt); };
+    const auto read = [&](const Engine& engine) {
+      return scan_page(engine, request, batch_ms, in_doubt, engine.write_back->fix(TablePart::keys));
+    };
     Result<ScanPage> page = co_await on_reader(deadline, read);
     if (!page || !in_doubt) co_return page;
     page = ScanPage();
@@ -193,7 +194,7 @@ class EmbeddedStore final : public RocksdbStore {
   Task<Result<std::unique_ptr<StoreMoment>>> hold_moment(Deadline deadline) override {
     const auto hold = [this](const Engine& engine) -> Result<std::unique_ptr<StoreMoment>> {
       const std::uint64_t now_ms = batch_clock_.settled_ms();
-      return std::make_unique<Moment>(*this, engine.snapshots.hold(engine.db), now_ms);
+      return std::make_unique<HeldMoment>(*this, engine.snapshots.hold(engine.write_back->fix(record_parts)), now_ms);
     };
     co_return co_await on_reader(deadline, hold);
   }
@@ -216,7 +217,7 @@ class EmbeddedStore final : public RocksdbStore {
     const auto files = [](const Engine& engine) -> std::uint64_t {
       const std::uint64_t jobs = engine.property(records_at, Property::kNumImmutableMemTable) +
                                  engine.property(records_at, Property::kNumRunningFlushes) +
-                                 (engine.is_compacting() ? 1 : 0);
+                                 (engine.is_compacting() ? 1 : 0) + (engine.log && engine.log->is_freeing() ? 1 : 0);
       return jobs > 0 ? jobs + engine.waiting_tables(records_at) : 0;
     };
     return static_cast<std::size_t>(of_engine(files)());
@@ -236,12 +237,12 @@ class EmbeddedStore final : public RocksdbStore {
   }
 
  private:
-  class Moment final : public StoreMoment {
+  class HeldMoment final : public StoreMoment {
    public:
-    Moment(EmbeddedStore& store, HeldSnapshots::Handle snapshot, std::uint64_t now_ms) noexcept
+    HeldMoment(EmbeddedStore& store, HeldSnapshots::Handle snapshot, std::uint64_t now_ms) noexcept
         : store_(store), snapshot_(std::move(snapshot)), now_ms_(now_ms) {}
     // Without access, the engine is being closed, which releases the snapshot.
-    ~Moment() override {
+    ~HeldMoment() override {
       const auto access = store_.database_.try_read();
       if (access && !snapshot_.expired()) store_.database_.engine()->snapshots.release(snapshot_);
     }
@@ -251,14 +252,14 @@ class EmbeddedStore final : public RocksdbStore {
       return store_.on_reader(deadline, [this, request](const Engine& engine) -> Result<ScanPage> {
         if (snapshot_.expired()) return lost();
         bool in_doubt = false;
-        return scan_page(engine, request, now_ms_, in_doubt, snapshot_.lock()->snapshot());
+        return scan_page(engine, request, now_ms_, in_doubt, *snapshot_.lock());
       });
     }
     Task<Result<Ending>> read(Transaction& transaction, std::size_t bytes_max, Deadline deadline) override {
       const auto run = [this, &transaction, bytes_max](const Engine& engine) -> Result<Ending> {
         if (snapshot_.expired()) return lost();
-        const EngineSource::Options options{.snapshot = snapshot_.lock()->snapshot()};
-        const Result<ReadOutcome> done = run_on_engine(engine, transaction, bytes_max, options, {now_ms_, now_ms_});
+        const Moment moment = snapshot_.lock()->moment();
+        const Result<ReadOutcome> done = run_on_engine(engine, moment, transaction, bytes_max, {now_ms_, now_ms_});
         if (!done) return fail(done.error());
         return done->ending;
       };
@@ -305,8 +306,9 @@ class EmbeddedStore final : public RocksdbStore {
   Task<Result<Ending>> read_on_reader(Transaction& transaction, std::size_t bytes_max, ReadTime time,
                                       Deadline deadline) {
     const auto run = [&](const Engine& engine) {
-      rocksdb::ManagedSnapshot moment(engine.db);
-      return run_on_engine(engine, transaction, bytes_max, {.snapshot = moment.snapshot()}, time);
+      const auto run_at = [&](const Moment& moment) { return run_on_engine(engine, moment, transaction, bytes_max, time); };
+      // A large one may compute for seconds before it is overtaken.
+      return transaction.is_large ? read_on_thread(engine, run_at, 0) : read_on_thread(engine, run_at);
     };
     ThreadPool& threads = transaction.is_large ? large_read_threads_ : read_threads_;
     Result<ReadOutcome> done = co_await on_thread_of(threads, deadline, run);
@@ -366,7 +368,7 @@ class EmbeddedStore final : public RocksdbStore {
   Burial burial_{committer_, stager_, time_};
   RecordSweep sweep_{committer_, stager_, burial_, time_};
   RecordWriter writer_{committer_, stager_, burial_, batch_clock_, time_, options_};
-  DatabaseSource archive_source_{database_, options_, time_};
+  DatabaseSource archive_source_{database_, time_};
 
   using Property = rocksdb::DB::Properties;
   Counter gets_{"armazem_store_gets_total", "Reads by key."};
@@ -375,7 +377,7 @@ class EmbeddedStore final : public RocksdbStore {
   Counter reads_refused_{"armazem_store_reads_refused_total", "Reads refused because too many were waiting."};
   Reading cache_bytes_{
       "armazem_store_block_cache_bytes", "Memory used by the block cache, write buffers included.",
-      of_engine([](const Engine& engine) { return engine.blocks->cache()->GetUsage() + engine.hot->bytes(); })};
+      of_engine([](const Engine& engine) { return engine.blocks->cache()->GetUsage() + engine.table->bytes(); })};
   Reading cache_bytes_max_{"armazem_store_block_cache_max_bytes", "Upper bound of the block cache.",
                            [this] { return static_cast<double>(options_.block_cache_bytes); }};
   Reading memtable_bytes_{"armazem_store_memtable_bytes", "Memory used by write buffers.",
@@ -386,8 +388,10 @@ class EmbeddedStore final : public RocksdbStore {
   Reading keys_{"armazem_store_keys", "Estimated number of records, tombstones included.",
                 of_engine([](const Engine& engine) {
                   return engine.property(records_at, Property::kEstimateNumKeys) +
-                         engine.property(tombstones_at, Property::kEstimateNumKeys);
+                         engine.property(tombstones_at, Property::kEstimateNumKeys) + engine.table->dirty_keys();
                 })};
+  Reading log_bytes_{"armazem_store_log_bytes", "Size of the log on disk.",
+                     of_engine([](const Engine& engine) { return engine.history->bytes(); })};
   Reading free_bytes_{"armazem_store_free_bytes", "Free space on the disk.",
                       [this] { return static_cast<double>(database_.disk().free_bytes()); }};
   Reading healthy_{"armazem_store_healthy", "1 when writes are accepted.",

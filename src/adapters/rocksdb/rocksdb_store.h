@@ -2,13 +2,14 @@
 //
 // Threads: a get that finds everything in memory is answered on the caller's thread, without a lock and without a
 // coroutine frame. Reads that may touch the disk run on a few reader threads behind a bounded queue, all writes on one
-// strand (io/strand.h). Durability: `write` answers after the write-ahead log was synced (fdatasync). A write that fails midway
+// strand (io/strand.h). Durability: `write` answers after the log was synced (log/log.h). A write that fails midway
 // is answered outcome_unknown; after that, writes are refused without effect until the database could be opened again,
 // which later writes and health checks try. Reads continue meanwhile, and wait only while it is being opened. Disk:
 // below `reserve_bytes` of free space, writes that add data are refused as storage_full. The others, the sweep and the
 // purge use the reserve (reserve_rules.h).
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -28,12 +29,12 @@ class ArchiveSource;
 
 struct RocksdbOptions {
   std::string path;
-  // Bounds what the database holds in memory: blocks, indexes, filters and write buffers together.
+  // Bounds what the database holds in memory: its table, blocks, indexes, filters and write buffers together.
   std::size_t block_cache_bytes = std::size_t{256} << 20;
   // Part of the above. Larger means fewer, larger table files and a longer replay after a crash.
   std::size_t write_buffer_bytes = std::size_t{32} << 20;
   std::uint64_t reserve_bytes = std::uint64_t{128} << 20;
-  // What the change log may take on the disk, compressed; beyond it the oldest changes go, many at once.
+  // What the log may take on the disk; beyond it the oldest changes go, many at once.
   std::uint64_t change_log_bytes_max = limits::change_log_bytes_max;
   std::size_t key_filter_bytes = 0;  // It bounds stored_keys.h. 0: an eighth of `block_cache_bytes`, besides it.
   bool checks_key_filter = false;  // Each key that it calls absent is read all the same.
@@ -42,11 +43,12 @@ struct RocksdbOptions {
   std::size_t readers_waiting_max = 1024;
   // For tests only: replaces the file system, to cut the power or to fail a sync.
   std::shared_ptr<rocksdb::FileSystem> test_file_system = nullptr;
-  bool keeps_logs = false;  // Write-ahead logs stay until `archive_source` has released them.
+  // Unless it is 0, writes are answered before their sync, which comes this often. A power failure loses the last ones.
+  std::chrono::milliseconds sync_interval{0};
+  bool keeps_logs = false;  // The log stays until `archive_source` has released it, and has whole records in place of edits.
   bool records_start = false;  // A server sets it, also without an archive. See ArchiveSource::starts.
 
-  // The writer keeps this much of the pages of large collections, besides `block_cache_bytes`.
-  [[nodiscard]] std::size_t writer_page_bytes() const noexcept { return block_cache_bytes / 16; }
+  [[nodiscard]] bool syncs_each_write() const noexcept { return sync_interval == std::chrono::milliseconds(0); }
 };
 
 class RocksdbStore : public Store, public ChangeLog {

@@ -10,7 +10,7 @@ namespace armazem::rocks {
 
 // The result is never empty.
 [[nodiscard]] rocksdb::Status read_starts(const Engine& engine, std::vector<ArchiveSource::Start>& starts);
-// Adds a start at the present position, and syncs. A start without writes needs none, so a restart loop displaces nothing.
-[[nodiscard]] rocksdb::Status record_start(const Engine& engine);
+// Stages a start at the present position. A start without writes needs none, so a restart loop displaces nothing.
+[[nodiscard]] rocksdb::Status stage_start(const Engine& engine, LogBatch& batch);
 
 }  // namespace armazem::rocks

@@ -1,6 +1,6 @@
 // Removes old tombstones while RocksDB compacts their family, so they need no index entry (docs/design/versions.md).
 //
-// The hot records may keep a tombstone that was removed here. That is harmless, because the retention is only a minimum.
+// The table may keep a tombstone that was removed here. That is harmless, because the retention is only a minimum.
 //
 // Thread rule: any thread.
 #pragma once

@@ -35,7 +35,7 @@ constexpr auto missing_groups = std::to_array<MissingGroup>({
     {"", "acl", "manage API keys with 'armazem keys'"},
     {"", "shutdown", "stop the server with SIGTERM"},
     {"", "swapdb", "use RENAME or MOVE inside MULTI"},
-    {"", "waitaof", "leave it out: every write is on disk before its answer"},
+    {"", "waitaof", "leave it out: by default, every write is on disk before its answer"},
     {"client", "capa maint_notifications", ""},
     {"client", "import-source", "leave it out: nothing is evicted"},
     {"client", "pause unpause", "stop the clients instead; 'armazem backup' needs no pause"},

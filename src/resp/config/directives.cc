@@ -12,7 +12,7 @@ namespace {
 
 using enum Treatment;
 
-constexpr std::string_view always_on_disk = "leave it out; every write is on disk before its answer";
+constexpr std::string_view always_on_disk = "leave it out; by default, every write is on disk before its answer";
 constexpr std::string_view in_foreground = "leave it out; the server stays in the foreground";
 constexpr std::string_view one_budget = "leave it out; --memory-budget bounds what clients hold";
 constexpr std::string_view no_replication = "there is no replication; several servers share a database; see --store";

@@ -22,6 +22,7 @@ struct IntrospectionOptions {
   std::size_t connections_max = 0;
   std::chrono::milliseconds slow_time{0};  // 0 turns the slow log off.
   bool is_shared = false;  // Other processes use the same store.
+  bool syncs_each_write = true;
   std::function<bool()> accepts_writes = nullptr;  // It is null if the store cannot tell at once.
 };
 

@@ -59,6 +59,7 @@ SettingValues shown_settings(const Session& session) {
       {"slowlog-max-len", std::to_string(slow_commands_max)},
       {"timeout", "0"},
   });
+  if (!options.syncs_each_write) shown["appendfsync"] = "everysec";
   if (const Saver* const saver = services.saver) {
     shown.insert({{"dbfilename", saver->state().file_name}, {"dir", saver->state().folder}});
   }
@@ -103,6 +104,10 @@ std::optional<SettingValues> parse_config_set(Session& session, Arguments pairs,
       const std::string_view advice = rule->advice.empty() ? "leave it out" : rule->advice;
       return refuse("ERR CONFIG SET is not supported for this value of '" + name + "': " + std::string(advice));
     }
+  }
+  const bool wants_each_sync = changed.contains("appendfsync") && changed.at("appendfsync") == "always";
+  if (wants_each_sync && !session.services.introspection->options.syncs_each_write) {
+    return refuse(failed_setting_error("appendfsync", "the server runs with --sync 1s; start it without that"));
   }
   // Redis would write its log now, and later load that. Here it would stay old or missing.
   const bool wants_log = changed.contains("appendonly") && changed.at("appendonly") == "yes";

@@ -51,7 +51,7 @@ def data(start_server: Start, make_client: Connect) -> Path:
 @pytest.mark.parametrize("damage", TABLE_DAMAGES.values(), ids=TABLE_DAMAGES.keys())
 def test_each_damaged_table_is_named(data: Path, tmp_path: Path, damage: Callable[[Path], None]) -> None:
     tables = sorted(data.glob("*.sst"))
-    assert len(tables) >= 4
+    assert len(tables) >= 3
     for table in tables:
         whole = table.read_bytes()
         damage(table)

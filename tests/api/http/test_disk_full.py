@@ -61,12 +61,22 @@ def test_disk_full_and_room_again(disk, start_server, make_client, seeded):
     usage = os.statvfs(disk.seen)
     print(f"refused with {problem_slug(refusal)} after {len(written)} values and {len(unknown)} unknown, {usage.f_bavail * usage.f_frsize} bytes free")
 
-    # Reads go on, refusals stay refusals, and a refused write leaves nothing behind.
+    # A checkpoint frees the log's copy of the last values, so a few more may fit.
+    refused = []
+    for number in range(len(written)):
+        name, value = f"late-{number}", seeded.randbytes(VALUE_BYTES)
+        answer = client.put(name, value)
+        if answer.status == 201:
+            written[name] = value
+        else:
+            assert_problem(answer, 503, "store-full", "store-unavailable")
+            refused.append(name)
+    assert refused
+
+    # Reads go on, and a refused write leaves nothing behind.
     assert_all_there(client, written)
     assert_whole_or_absent(client, unknown)
-    again = client.put("fill-refused", b"x" * VALUE_BYTES)
-    assert_problem(again, 503, "store-full", "store-unavailable")
-    assert client.get("fill-refused").status == 404
+    assert {client.get(name).status for name in refused} == {404}
     assert client.request("GET", "/health/live").status == 200
 
     ballast.unlink()
@@ -76,7 +86,7 @@ def test_disk_full_and_room_again(disk, start_server, make_client, seeded):
         assert client.put(name, value).status == 201
     written |= more
     assert_all_there(client, written)
-    assert client.get("fill-refused").status == 404
+    assert {client.get(name).status for name in refused} == {404}
 
     client.close()
     server.kill()

@@ -16,7 +16,7 @@ def test_the_server_refuses_to_start_until_it_is_back(start_server, make_client,
         server.restart()
     assert make_client(server).put("acknowledged", b"v").status == 201
     server.kill()
-    log = max(server.data.glob("*.log"))
+    log = max(server.data.glob("*.wal"))
     content = log.read_bytes()
     damage(log)
     serve = ("serve", "--port", "0")
@@ -36,7 +36,7 @@ def test_an_operator_can_accept_the_loss(start_server, make_client):
     server.stop()
     assert make_client(server.restart()).put("lost", b"v").status == 201
     server.kill()
-    max(server.data.glob("*.log")).write_bytes(b"")
+    max(server.data.glob("*.wal")).write_bytes(b"")
     (server.data / "SYNCED").unlink()
     client = make_client(server.restart())
     assert (client.get("earlier").status, client.get("lost").status) == (200, 404)

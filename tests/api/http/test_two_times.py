@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from compatibility.recorded import unpack
 from support.archives import ask
 from support.doctor import doctor
 from support.server import Server, run_to_exit
@@ -19,11 +20,6 @@ def files_of(folder: Path) -> dict[Path, bytes]:
     return {path: path.read_bytes() for path in folder.iterdir()}
 
 
-def note_in(folder: Path) -> Path:
-    [note] = folder.glob("KNOWN-LOGS-*")
-    return note
-
-
 def back_up(server: Server, way: str, backup: Path) -> None:
     if way.startswith("stopped"):
         server.stop()
@@ -31,8 +27,6 @@ def back_up(server: Server, way: str, backup: Path) -> None:
         assert run_to_exit("backup", "--data", server.data, "--to", backup)[0] == 0
     else:
         shutil.copytree(server.data, backup)
-    if way.endswith("0.5.0"):
-        note_in(backup).unlink()
     if way.startswith("stopped"):
         server.restart()
 
@@ -42,11 +36,11 @@ def follow_the_advice(server: Server) -> None:
     before = files_of(server.data)
     code, printed = run_to_exit("serve", "--port", 0, "--data", server.data)
     reason = json.loads(printed.splitlines()[-1])["reason"]
-    assert code != 0 and max(server.data.glob("*.log")).name in reason and files_of(server.data) == before
+    assert code != 0 and max(server.data.glob("*.wal")).name in reason and files_of(server.data) == before
     subprocess.run(["sh", "-ec", reason.partition("run: ")[2]], check=True)
 
 
-@pytest.mark.parametrize("way", ["running", "stopped", "command", "stopped, of 0.5.0", "command, of 0.5.0"])
+@pytest.mark.parametrize("way", ["running", "stopped", "command"])
 @pytest.mark.parametrize("crashes", [True, False], ids=["killed", "stopped"])
 def test_a_directory_is_of_one_time(start_server: Start, tmp_path: Path, way: str, crashes: bool) -> None:
     server, backup = start_server("--redis-port", 0), tmp_path / "backup"
@@ -66,37 +60,14 @@ def test_a_directory_is_of_one_time(start_server: Start, tmp_path: Path, way: st
     assert ask(server.restart(), "MGET", "balance", "jobs") == [b"100", b"a"]
 
 
-@pytest.mark.parametrize("note_is", ["earlier", "later"])
-def test_a_copy_has_the_note_of_another_start(start_server: Start, tmp_path: Path, note_is: str) -> None:
-    server, backup = start_server("--redis-port", 0), tmp_path / "backup"
-    earlier = shutil.copy(note_in(server.data), tmp_path)
-    server.stop()
-    ask(server.restart(), "SET", "balance", 100)
-    back_up(server, "stopped", backup)
-    note_in(backup).unlink()
-    shutil.copy(earlier if note_is == "earlier" else note_in(server.data), backup)
-    ask(server, "SET", "balance", 50)
-    server.stop()
-    ask(server.restart(), "SET", "jobs", "a")
-    server.kill()
-    shutil.copytree(backup, server.data, dirs_exist_ok=True)
-    code, printed = run_to_exit("serve", "--port", 0, "--data", server.data)
-    assert code != 0 and "two times" in printed
-
-
-@pytest.mark.parametrize(("restarts", "has_old_note"), [(0, False), (2, False), (1, True)])
-@pytest.mark.parametrize("way", ["running, of 0.5.0", "stopped, of 0.5.0"])
-def test_a_backup_meets_another_history(
-    start_server: Start, tmp_path: Path, way: str, restarts: int, has_old_note: bool
-) -> None:
+@pytest.mark.parametrize("restarts", [0, 2])
+@pytest.mark.parametrize("way", ["running", "stopped"])
+def test_a_backup_meets_another_history(start_server: Start, tmp_path: Path, way: str, restarts: int) -> None:
     """Monday's backup was restored before, so the directory has other writes with the numbers of Tuesday's."""
     server, monday, tuesday = start_server("--redis-port", 0), tmp_path / "monday", tmp_path / "tuesday"
-    old_note = shutil.copy(note_in(server.data), tmp_path)
-    back_up(server, "stopped, of 0.5.0", monday)
+    back_up(server, "stopped", monday)
     ask(server, "SET", "tuesday", 1)
     back_up(server, way, tuesday)
-    if has_old_note:
-        shutil.copy(old_note, tuesday)  # 0.5.0 leaves it in place if an operator returns to that release.
     server.stop()
     shutil.rmtree(server.data)
     shutil.copytree(monday, server.data)
@@ -116,54 +87,22 @@ def test_two_copies_share_no_name_after_a_clock_that_was_ahead(start_server: Sta
     (server.data / f"{2**42}.dbtmp").touch()  # A start in the year 2109 leaves the same numbers.
     server.restart().stop()
     copy = start_server(data=shutil.copytree(server.data, tmp_path / "copy"))
-    assert max(server.restart().data.glob("*.log")).name != max(copy.data.glob("*.log")).name
+    assert max(server.restart().data.glob("*.sst")).name != max(copy.data.glob("*.sst")).name
 
 
-def test_an_older_release_has_made_both_the_backup_and_the_later_logs(start_server: Start, tmp_path: Path) -> None:
-    server, backup = start_server("--redis-port", 0), tmp_path / "backup"
-    ask(server, "MSET", "balance", 100, "jobs", "a")
-    back_up(server, "stopped, of 0.5.0", backup)
-    ask(server, "MSET", "balance", 50, "jobs", "ab")
-    server.stop()
-    ask(server.restart(), "APPEND", "jobs", "c")
+def test_a_backup_of_an_older_format_meets_later_writes(start_server: Start, tmp_path: Path) -> None:
+    backup = unpack("1ab7a35b/data-stopped.tar.gz", tmp_path / "backup")
+    server = start_server("--redis-port", 0, data=shutil.copytree(backup, tmp_path / "data"))
+    ask(server, "SET", "later", 1)
     server.kill()
-    note_in(server.data).unlink()
     shutil.copytree(backup, server.data, dirs_exist_ok=True)
     follow_the_advice(server)
-    assert ask(server.restart(), "MGET", "balance", "jobs") == [b"100", b"a"]
+    assert ask(server.restart(), "EXISTS", "text", "later") == 1
 
 
-def test_a_slow_copy_has_a_later_note(start_server: Start, tmp_path: Path) -> None:
-    server, backup = start_server("--redis-port", 0, "--write-buffer", "4MiB"), tmp_path / "backup"
-    ask(server, "SET", "balance", 100)
-    back_up(server, "running", backup)
-    for number in range(40):
-        ask(server, "SET", number, bytes(500_000))
-    shutil.copy(note_in(server.data), backup)
-    server.stop()
-    shutil.rmtree(server.data)
-    shutil.copytree(backup, server.data)
-    assert ask(server.restart(), "KEYS", "*") == [b"balance"]
-
-
-def test_a_backup_without_a_note_has_a_log_that_the_note_knows(start_server: Start, tmp_path: Path) -> None:
-    server, backup = start_server("--redis-port", 0), tmp_path / "backup"
-    ask(server, "SET", "balance", 100)
-    back_up(server, "running, of 0.5.0", backup)
-    server.kill()
-    server.restart().stop()
-    shutil.copytree(backup, server.data, dirs_exist_ok=True)
-    assert ask(server.restart(), "GET", "balance") == b"100"
-
-
-def test_an_older_release_has_crashed_since(start_server: Start) -> None:
-    """It leaves the note as it was."""
-    server = start_server("--redis-port", 0)
-    server.stop()
-    note = note_in(server.data)
-    text = note.read_bytes()
-    ask(server.restart(), "SET", "key", "value")
-    server.kill()
-    note_in(server.data).unlink()
-    note.write_bytes(text)
-    assert ask(server.restart(), "GET", "key") == b"value"
+def test_an_older_format_has_both_the_backup_and_the_later_log(tmp_path: Path) -> None:
+    data = unpack("1ab7a35b/data-stopped.tar.gz", tmp_path / "data")
+    other = max(unpack("1ab7a35b/flush/data-killed.tar.gz", tmp_path / "other").glob("*.log"))
+    shutil.copy(other, data / f"{int(max(data.glob('*.log')).stem) + 1}.log")
+    code, printed = run_to_exit("serve", "--port", 0, "--data", data)
+    assert code != 0 and "two times" in printed, printed

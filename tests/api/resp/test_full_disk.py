@@ -48,6 +48,13 @@ def leave_free(disk, free):
         ballast.write(bytes(free_bytes(disk) - free))
 
 
+def stop_without_old_logs(server, disk):
+    """The next start would remove them, and so have more room than the test has left."""
+    server.stop()
+    for log in sorted(disk.seen.glob("data/*.wal"))[:-1]:
+        log.unlink()
+
+
 @pytest.fixture
 def serve(disk, start_server, connect_redis):
     def start(*flags, free=120 * MiB, jobs=(JOB,) * 200):
@@ -137,7 +144,7 @@ def test_so_does_one_that_was_taken_before_a_restart(serve, connect_redis, end):
 def test_so_does_a_job_that_is_larger_than_the_overdraft(serve, disk, connect_redis, take):
     job = os.urandom(26 * MiB)
     server = serve(free=None, jobs=[job])
-    server.stop()
+    stop_without_old_logs(server, disk)
     leave_free(disk, 120 * MiB)  # A running server could be flushing, and change the free space meanwhile.
     redis = connect_redis(server.start())
     assert not is_error(redis(*take))
@@ -236,7 +243,7 @@ def test_a_paused_pop_ends_with_an_error_and_never_with_nil(serve, connect_redis
 @pytest.mark.parametrize("free", [20 * MiB, 30 * MiB])
 def test_producers_leave_the_space_that_pops_and_deletes_need(serve, disk, connect_redis, free):
     server = serve(free=None)
-    server.stop()
+    stop_without_old_logs(server, disk)
     leave_free(disk, free)
     redis = connect_redis(server.start())
     assert redis("RPOP", "jobs") == JOB
@@ -264,7 +271,7 @@ def test_so_they_can_after_writes_that_add_nothing(serve, disk, connect_redis):
     redis = connect_redis(server)
     for first in range(0, 6000, 100):
         assert set(redis.pipeline([("SET", key, os.urandom(10_000)) for key in range(first, first + 100)])) == {"OK"}
-    server.stop()
+    stop_without_old_logs(server, disk)
     leave_free(disk, 20 * MiB)
     redis = connect_redis(server.start())
     draw = random.Random(1)
@@ -283,7 +290,7 @@ def test_a_flush_frees_the_disk_although_compactions_have_had_no_room(
         redis = connect_redis(server)
         for _ in range(150 * MiB // size // 500):
             assert set(redis.pipeline([("SET", os.urandom(8).hex(), os.urandom(size)) for _ in range(500)])) == {"OK"}
-        server.stop()
+        stop_without_old_logs(server, disk)
         leave_free(disk, free)
         assert connect_redis(server.start())("FLUSHALL") == "OK"
         until(lambda: free_bytes(disk) > 100 * MiB, 120, "the space returns")
@@ -302,7 +309,7 @@ def test_small_deletes_go_on_although_no_compaction_has_room(tmp_path, start_ser
             assert redis("DEL", *keys[first : first + 1_000]) == 1_000
         assert redis("SET", "large", bytes(MiB)) == "OK"
         until(lambda: free_bytes(disk) > 400 * MiB, 120, "the space of the values returns")
-        server.stop()
+        stop_without_old_logs(server, disk)
         leave_free(disk, 16 * MiB)
         redis = connect_redis(server.start())
         for first in range(0, 1_000, 5):
@@ -335,7 +342,7 @@ def test_overwrites_do_not_use_up_the_reserve(tmp_path, start_server, connect_re
 
         assert redis("RPUSH", "jobs", JOB) == 1
         stored = sum(write(range(first, first + 50)) for first in range(0, 45_000, 50))
-        server.stop()  # A compaction would change the free space under the ballast.
+        stop_without_old_logs(server, disk)  # A compaction would change the free space under the ballast.
         leave_free(disk, 125 * MiB)
         redis = connect_redis(server.start())
         redis.socket.settimeout(120)
@@ -385,7 +392,7 @@ def test_so_it_does_with_many_jobs_in_one_pop(serve, connect_redis):
 def test_so_does_a_large_one_whose_worker_keeps_copies_of_its_jobs(serve, disk, connect_redis):
     """The copies reach the tables, and a compaction with the list has no room."""
     server = serve(free=None, jobs=[os.urandom(4_000) for _ in range(6000)])
-    server.stop()
+    stop_without_old_logs(server, disk)
     leave_free(disk, 20 * MiB)  # A running server could be compacting, and change the free space meanwhile.
     redis = connect_redis(server.start())
     for number in range(6000):
@@ -396,7 +403,7 @@ def test_so_does_a_large_one_whose_worker_keeps_copies_of_its_jobs(serve, disk, 
 
 def test_with_no_room_a_pop_says_so_and_keys_can_be_deleted(serve, disk, connect_redis):
     server = serve(*store_timeouts("1s"), free=None)
-    server.stop()  # Now nothing is unflushed.
+    stop_without_old_logs(server, disk)  # Now nothing is unflushed.
     leave_free(disk, 9 * MiB + MiB // 2)
     redis = connect_redis(server.start())
     assert_error(redis("BLPOP", "jobs", 0.1), "TRYAGAIN", "no room", "make room")
@@ -411,7 +418,9 @@ def test_a_job_returns_if_its_worker_briefly_had_no_room_to_note_it(serve, disk,
     worker, redis = connect_redis(server), connect_redis(server)
     assert worker("BRPOP", "jobs", 1) == [b"jobs", job]
     with (disk.seen / "ballast").open("wb") as ballast:
-        os.posix_fallocate(ballast.fileno(), 0, free_bytes(disk) - free)
+        while (surplus := free_bytes(disk) - free) > 0:
+            with contextlib.suppress(OSError):  # The server has taken some of it meanwhile.
+                os.posix_fallocate(ballast.fileno(), os.fstat(ballast.fileno()).st_size, surplus)
     assert_error(redis("HSET", "running", "one", job), "TRYAGAIN", "no room")
     (disk.seen / "ballast").unlink()
     if closes:
@@ -422,7 +431,7 @@ def test_a_job_returns_if_its_worker_briefly_had_no_room_to_note_it(serve, disk,
 @pytest.mark.parametrize("is_at_once", [False, True], ids=["in turn", "at once"])
 def test_pops_leave_room_for_all_jobs_that_are_out(serve, disk, connect_redis, is_at_once):
     server = serve(*store_timeouts("1s"), free=None, jobs=[os.urandom(MiB) for _ in range(30)])
-    server.stop()
+    stop_without_old_logs(server, disk)
     leave_free(disk, 32 * MiB)
     server.start()
     workers = [connect_redis(server) for _ in range(12)]
@@ -437,7 +446,7 @@ def test_pops_leave_room_for_all_jobs_that_are_out(serve, disk, connect_redis, i
 @pytest.mark.parametrize(("free", "size", "taken"), [(18, 100_000, 0), (20, 4_000, 100), (48, 100_000, 100)])
 def test_so_they_do_for_many_threads_that_share_a_connection(serve, disk, connect_redis, free, size, taken):
     server = serve(free=None, jobs=[os.urandom(size) for _ in range(101)])
-    server.stop()
+    stop_without_old_logs(server, disk)
     leave_free(disk, free * MiB)
     redis = connect_redis(server.start())
     answers = [redis("RPOP", "jobs") for _ in range(100)]
@@ -448,7 +457,7 @@ def test_so_they_do_for_many_threads_that_share_a_connection(serve, disk, connec
 
 def test_so_they_do_for_the_batches_of_many_workers(serve, disk, connect_redis):
     server = serve(free=None, jobs=[os.urandom(2000) for _ in range(8001)])
-    server.stop()
+    stop_without_old_logs(server, disk)
     leave_free(disk, 20 * MiB)
     server.start()
     answers = [connect_redis(server)("LPOP", "jobs", 500) for _ in range(16)]
@@ -552,7 +561,7 @@ def test_other_rewrites_leave_the_room_of_jobs_and_compactions(tmp_path, start_s
         for first in range(0, KEYS, 50):
             writes = [("HSET", key, *random_pairs(fields)) for key in range(first, first + 50)]
             assert redis.pipeline(writes) == [len(fields)] * 50
-        server.stop()  # A compaction would change the free space under the ballast.
+        stop_without_old_logs(server, disk)  # A compaction would change the free space under the ballast.
         leave_free(disk, 125 * MiB)
         redis = connect_redis(server.start())
         assert redis("RPOP", "jobs") == JOB

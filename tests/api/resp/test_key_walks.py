@@ -64,10 +64,11 @@ def test_a_walk_ends_while_the_database_is_opened_again_and_again(start_server, 
     for part in range(100):
         redis("MSET", *(word for number in range(1000) for word in (f"{part}/{number}", 1)))
     writer("SELECT", 1)
-    with ThreadPoolExecutor() as pool, failing_log_syncs(server):
+    with ThreadPoolExecutor() as pool:
         counting = pool.submit(redis, "DBSIZE")
         while not counting.done():
-            writer("SET", "k", 1)
+            with failing_log_syncs(server):
+                writer("SET", "k", 1)
     assert counting.result() == 100_000
 
 

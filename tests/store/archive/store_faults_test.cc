@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <random>
+#include <set>
 
 #include "adapters/rocksdb/restore.h"
 #include "archive/packer.h"
@@ -32,7 +33,8 @@ class ArchivedStore : public testing::TestWithParam<unsigned> {
     RocksdbOptions options;
     options.path = path;
     options.block_cache_bytes = std::size_t{8} << 20;
-    options.write_buffer_bytes = std::size_t{256} << 10;  // So logs end often.
+    options.write_buffer_bytes = std::size_t{256} << 10;  // So files of the log end often.
+    options.change_log_bytes_max = std::size_t{256} << 10;
     options.keeps_logs = true;
     options.test_file_system = std::make_shared<UnreliableFileSystem>(path);
     return options;
@@ -45,10 +47,21 @@ class ArchivedStore : public testing::TestWithParam<unsigned> {
     note_content();
   }
 
-  // It leaves out the trusted time, which a start may add. That is the last entry.
+  // It leaves out the trusted time, which a start may add, and the tombstones that a record hides. The store keeps those
+  // only if a checkpoint or a list came between the two writes.
   static std::pair<std::uint64_t, std::size_t> content_of(RocksdbStore& store) {
     const auto all = store.archive_source().read({std::nullopt, "", 0, std::size_t{8} << 20}).value().value();
-    return {all.position, std::hash<std::string>()(all.entries.substr(0, all.entries.rfind("\7\5clock")))};
+    constexpr std::uint8_t records = 0;
+    constexpr std::uint8_t tombstones = 2;
+    constexpr std::uint8_t meta = 3;
+    std::set<std::string_view> keys;
+    std::string content;
+    for (ByteReader in(all.entries); !in.rest().empty();) {
+      const ArchiveEntry entry = ArchiveEntry::read_from(in);
+      if (entry.family == records) keys.insert(entry.key);
+      if (entry.family != meta && (entry.family != tombstones || !keys.contains(entry.key))) entry.append_to(content);
+    }
+    return {all.position, std::hash<std::string>()(content)};
   }
   void note_content() {
     const auto [position, digest] = content_of(*store_);
@@ -122,7 +135,7 @@ class ArchivedStore : public testing::TestWithParam<unsigned> {
 TEST_P(ArchivedStore, FailedSyncsAndWritesOfTheLogLeaveNoGap) {
   for (int round = 0; round < 14; ++round) {
     work();
-    round % 2 == 0 ? files_->fail_syncs(".log", 1) : files_->fail_appends(".log", 1);
+    round % 2 == 0 ? files_->fail_syncs(".wal", 1) : files_->fail_appends(".wal", 1);
     while (write()) {
     }
     if (random_() % 2 == 0) step();
@@ -137,7 +150,7 @@ TEST_P(ArchivedStore, FailedSyncsAndWritesOfTheLogLeaveNoGap) {
 TEST_P(ArchivedStore, APowerLossNeverGivesAWrongState) {
   for (int round = 0; round < 10; ++round) {
     work();
-    files_->fail_syncs(".log", 1);  // So the power may go between a write and its sync.
+    files_->fail_syncs(".wal", 1);  // So the power may go between a write and its sync.
     write();
     step();
     const std::string path = new_path();

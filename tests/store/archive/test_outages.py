@@ -1,8 +1,6 @@
 """An archive that is down, emptied or left out never stops a write, says so, and catches up."""
 
 import os
-import shutil
-from pathlib import Path
 
 import pytest
 
@@ -79,18 +77,6 @@ def test_a_time_without_the_archive_is_a_gap(archive, start_server):
         archive.remove(name)
     printed = archive.refusal(archive.new_path(), "--restore-if-empty")
     assert "no complete copy" in printed and f"--at {last}" in printed
-
-
-def test_no_log_is_kept_after_archiving_has_stopped_for_good(archive, start_server):
-    server = archive.serve()
-    ask(server, "SET", "key", "value")
-    server.stop()
-    unread = Path(server.data, "unread")
-    assert list(unread.iterdir())
-    shutil.rmtree(Path(server.data, "outbox"))
-    without = start_server("--redis-port", 0, data=server.data)
-    assert ask(without, "EXISTS", "key") == 1
-    assert not list(unread.iterdir())
 
 
 def overwrite_until_gap(server, mebibytes_max):

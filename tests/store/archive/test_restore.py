@@ -109,7 +109,7 @@ def test_pruning_removes_only_its_own_old_objects(archive):
 @pytest.mark.parametrize(
     ("arguments", "words"),
     [
-        ("serve --restore-if-empty", "needs --from"),
+        ("serve --restore-if-empty", "needs --archive"),
         ("serve --archive . --store memory", "only the embedded store"),
         ("serve --archive gs://bucket", "s3://BUCKET/PREFIX or a directory"),
         ("serve --archive s3://id:hunter2@bucket/x", "AWS_SECRET_ACCESS_KEY"),

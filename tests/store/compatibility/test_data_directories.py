@@ -1,6 +1,5 @@
 """Data directories and backups of released programs open whole."""
 
-import configparser
 import contextlib
 
 import pytest
@@ -67,15 +66,3 @@ def test_an_old_tombstone_is_purged(name, start_server, make_client, tmp_path):
     operation = f"/operations/{expected_of(name)['tombstones']['deleted']['version']}?key=deleted"
     until(lambda: "effect" not in client.request("GET", operation).json(), 30, "the delete is forgotten")
     assert (client.get("deleted").status, client.get("text").status) == (404, 200)
-
-
-def test_age_removes_nothing_from_the_change_log(start_server):
-    """RocksDB may replace the options that it is given. Its OPTIONS file has those that count. With a `ttl`, it drops
-    the whole log of a server that had no write for so long, and every write then fails."""
-    server = start_server()
-    server.stop()
-    options = configparser.ConfigParser(interpolation=None)
-    newest = max(server.data.glob("OPTIONS-*"))
-    options.read_string("\n".join(line.strip() for line in newest.read_text().splitlines()))
-    changes = options['CFOptions "changes"']
-    assert (changes["ttl"], changes["periodic_compaction_seconds"]) == ("0", "0")

@@ -44,9 +44,8 @@ armazem_test(faulty_store_test
 # Beyond the contract: opening, damage, faults and bounds of the embedded store.
 armazem_test(rocksdb_store_test
   LABEL contract
-  SOURCES hot_records_test.cc record_codec_test.cc rocksdb_backup_test.cc rocksdb_disk_full_test.cc rocksdb_fault_test.cc rocksdb_log_test.cc rocksdb_many_tables_test.cc rocksdb_open_test.cc rocksdb_shortcuts_test.cc rocksdb_store_test.cc
+  SOURCES record_codec_test.cc rocksdb_backup_test.cc rocksdb_disk_full_test.cc rocksdb_fault_test.cc rocksdb_log_test.cc rocksdb_many_tables_test.cc rocksdb_open_test.cc rocksdb_shortcuts_test.cc rocksdb_store_test.cc
           rocksdb_eviction_test.cc
-          rocksdb_manifest_test.cc
           rocksdb_slow_and_full_test.cc
           rocksdb_tombstones_test.cc
           ../../support/unreliable_file_system.cc

@@ -81,10 +81,10 @@ TEST_F(RocksdbBackup, HeldFilesOutlastAllThatTheServerDeletes) {
   std::filesystem::remove_all(options.path);
 
   rocks::Engine held(options, *files);
-  const auto unfinished = rocks::open_and_check(options.path, held);
+  const auto unfinished = rocks::open_and_check(options.path, held, rocks::Replay::in_memory);
   ASSERT_TRUE(unfinished.has_value()) << unfinished.error().message;
   std::string stored;
-  ASSERT_TRUE(held.db->Get({}, held.records(), "key-0", &stored).ok());
+  ASSERT_TRUE(held.find_in(rocks::records_at, "key-0", stored).ok());
   EXPECT_EQ(rocks::decode(stored).value().value.bytes, value_of(2));
 }
 
@@ -99,7 +99,7 @@ TEST_F(RocksdbBackup, ACopyWithAManifestThatWasCutOffIsWholeOrRefused) {
     SCOPED_TRACE(size);
     std::filesystem::resize_file(manifest, size);
     rocks::Engine engine(options_at(backup));
-    const auto unfinished = rocks::open_and_check(backup, engine);
+    const auto unfinished = rocks::open_and_check(backup, engine, rocks::Replay::in_memory);
     if (!unfinished) {
       EXPECT_EQ(unfinished.error().code, ErrorCode::data_damaged) << unfinished.error().message;
       ++refused;

@@ -95,7 +95,10 @@ TEST_F(DiskFull, ABatchThatIsLargerThanTheChangeLogLeavesTheEndOfTheLog) {
   store.reset();
   store = open(options);
   EXPECT_TRUE(eventually([&] { return executor_.run(store->read_changes({0, 1}, soon())).value().changes.empty(); }));
-  EXPECT_EQ(executor_.run(store->read_changes({999, 1}, soon())).value().changes.size(), 1U);
+  const LogPoint end = executor_.run(store->change_log_state(soon())).value().newest;
+  EXPECT_EQ(end.position, 1'000U);
+  ASSERT_TRUE(apply(*store, {put("next", "v", 2)}).has_value());
+  EXPECT_EQ(executor_.run(store->read_changes({end, 1}, soon())).value().changes.size(), 1U);
 }
 
 TEST_F(DiskFull, ExpiryMakesRoomWithoutARestart) {
@@ -121,6 +124,18 @@ TEST_F(DiskFull, ExpiryMakesRoomWithoutARestart) {
   ASSERT_TRUE(eventually(sweep_makes_room)) << health(*store).detail << ": nobody writes while it is not ready";
   EXPECT_EQ(announced, written_ - 1);
   EXPECT_TRUE(apply(*store, {put("after", "v", ++written_)}).has_value());
+}
+
+TEST_F(DiskFull, AStartWithoutRoomGetsItFromOldFilesOfTheLog) {
+  RocksdbOptions options = options_at(disk_.sub("data"));
+  for (int start = 0; start < 2; ++start) {
+    const auto store = open(options);
+    for (int i = 0; i < 200; ++i) ASSERT_TRUE(apply(*store, {put("k", incompressible(), ++written_)}).has_value());
+  }
+  disk_.fill_until(0);
+  const auto store = open(options);
+  EXPECT_TRUE(eventually([&] { return health(*store).ok; })) << health(*store).detail;
+  EXPECT_EQ(bytes(*store, "k").size(), incompressible().size());
 }
 
 TEST_F(DiskFull, AWriteThatFailsMidwayIsUnknownAndRoomHealsIt) {

@@ -46,7 +46,7 @@ TEST_F(RocksdbFault, AnAppendThatFailsHalfwayIsUnknownAndTheNextWriteRecovers) {
     const std::string number = std::to_string(time);
     const std::string torn = number + std::string(2000, 't');
     ASSERT_TRUE(put_works("k", "before " + number));
-    file_system_->fail_appends(".log", 1);
+    file_system_->fail_appends(".wal", 1);
     EXPECT_EQ(error_of_put("k", torn), ErrorCode::outcome_unknown);
     EXPECT_EQ(bytes(*store_, "k"), "before " + number);
     EXPECT_EQ(metric_value("armazem_store_healthy"), 0);
@@ -63,13 +63,13 @@ TEST_F(RocksdbFault, AnAppendThatFailsHalfwayIsUnknownAndTheNextWriteRecovers) {
 }
 
 TEST_F(RocksdbFault, SubscribersLearnOfAGapOnlyIfTheFailedWriteHasSurvived) {
-  file_system_->fail_appends(".log", 1);
+  file_system_->fail_appends(".wal", 1);
   EXPECT_EQ(error_of_put("torn", "v"), ErrorCode::outcome_unknown);
   ASSERT_TRUE(eventually([&] { return put_works("k", "v"); }));
   ASSERT_EQ(bytes(*store_, "torn"), "(none)");
   EXPECT_EQ(metric_value("armazem_feed_losses_total"), 0);
 
-  file_system_->fail_syncs(".log", 1);
+  file_system_->fail_syncs(".wal", 1);
   EXPECT_EQ(error_of_put("whole", "v"), ErrorCode::outcome_unknown);
   ASSERT_TRUE(eventually([&] { return put_works("k", "v"); }));
   ASSERT_EQ(bytes(*store_, "whole"), "v");
@@ -78,7 +78,7 @@ TEST_F(RocksdbFault, SubscribersLearnOfAGapOnlyIfTheFailedWriteHasSurvived) {
 
 TEST_F(RocksdbFault, TheFirstWriteAfterARecoveryMayFailToo) {
   for (int time = 1; time <= 4; ++time) {
-    file_system_->fail_appends(".log", 1);
+    file_system_->fail_appends(".wal", 1);
     EXPECT_EQ(error_of_put("k", "failed"), ErrorCode::outcome_unknown);
     ASSERT_TRUE(eventually([&] { return health(*store_).ok; })) << health(*store_).detail;
   }
@@ -91,7 +91,7 @@ TEST_F(RocksdbFault, AMomentEndsWhenTheDatabaseIsOpenedAgain) {
   const auto moment = executor_.run(store_->hold_moment(soon())).value();
   ASSERT_TRUE(put_works("k", "after"));
   EXPECT_EQ(executor_.run(moment->scan({}, soon())).value().entries.at(0).record.value.bytes, "before");
-  file_system_->fail_appends(".log", 1);
+  file_system_->fail_appends(".wal", 1);
   ASSERT_EQ(error_of_put("k", "failed"), ErrorCode::outcome_unknown);
   ASSERT_TRUE(eventually([&] { return health(*store_).ok; }));
   EXPECT_FALSE(executor_.run(moment->scan({}, soon())).has_value());
@@ -99,7 +99,7 @@ TEST_F(RocksdbFault, AMomentEndsWhenTheDatabaseIsOpenedAgain) {
 
 TEST_F(RocksdbFault, HealthAloneBringsTheStoreBack) {
   ASSERT_TRUE(put_works("k", "kept"));
-  file_system_->fail_appends(".log", 1);
+  file_system_->fail_appends(".wal", 1);
   EXPECT_EQ(error_of_put("k", "failed"), ErrorCode::outcome_unknown);
   EXPECT_TRUE(eventually([&] { return health(*store_).ok; }));
   EXPECT_EQ(bytes(*store_, "k"), "kept");
@@ -112,7 +112,7 @@ INSTANTIATE_TEST_SUITE_P(Bytes, RocksdbFaultOfSize, testing::Values(10, 5'000, 3
 TEST_P(RocksdbFaultOfSize, ARecoveryThatFailsIsTriedAgain) {
   const std::string failed(GetParam(), 'f');
   ASSERT_TRUE(put_works("k", "kept"));
-  file_system_->fail_appends(".log", 1);
+  file_system_->fail_appends(".wal", 1);
   EXPECT_EQ(error_of_put("k", failed), ErrorCode::outcome_unknown);
   file_system_->fail_appends(".sst", 3);
   const ErrorCode refused = error_of_put("k", "refused");
@@ -149,7 +149,7 @@ TEST_F(RocksdbFault, AFlushThatFailsRefusesWritesUntilItWorks) {
 
 TEST_F(RocksdbFault, ABrokenSyncIsUnknownAndTheLogIsNotTrustedAgain) {
   ASSERT_TRUE(put_works("k", "kept"));
-  file_system_->fail_syncs(".log", 1);
+  file_system_->fail_syncs(".wal", 1);
   EXPECT_EQ(error_of_put("k", "failed"), ErrorCode::outcome_unknown);
   EXPECT_EQ(bytes(*store_, "k"), "kept");
   std::string found = bytes(*after_power_loss(), "k");
@@ -165,7 +165,7 @@ TEST_F(RocksdbFault, ABrokenSyncIsUnknownAndTheLogIsNotTrustedAgain) {
 
 TEST_F(RocksdbFault, ReadsGoOnWhileTheDatabaseCannotBeOpenedForWriting) {
   ASSERT_TRUE(put_works("k", "kept"));
-  file_system_->fail_appends(".log", 1);
+  file_system_->fail_appends(".wal", 1);
   EXPECT_EQ(error_of_put("k", "failed"), ErrorCode::outcome_unknown);
   file_system_->fail_appends(".sst", 1'000'000);
   EXPECT_EQ(error_of_put("k", "refused"), ErrorCode::storage_full);
@@ -193,7 +193,7 @@ TEST_F(RocksdbFault, ReadersDoNotNoticeThatTheDatabaseIsOpenedAgain) {
   std::thread one(read_on);
   std::thread two(read_on);
   for (int time = 0; time < 10; ++time) {
-    file_system_->fail_appends(".log", 1);
+    file_system_->fail_appends(".wal", 1);
     EXPECT_EQ(error_of_put("other", "failed"), ErrorCode::outcome_unknown);
     EXPECT_TRUE(eventually([&] { return put_works("other", "after"); }));
   }

@@ -19,7 +19,7 @@ class RocksdbLog : public RocksdbTest {
   static std::filesystem::path log_in(const std::string& directory) {
     std::filesystem::path newest;
     for (const auto& entry : std::filesystem::directory_iterator(directory)) {
-      if (entry.path().extension() == ".log") newest = std::max(newest, entry.path());
+      if (entry.path().extension() == ".wal") newest = std::max(newest, entry.path());
     }
     return newest;
   }
@@ -115,14 +115,17 @@ TEST_F(RocksdbLog, AMissingSectorBeforeTheLastWriteIsDamage) {
   }
 }
 
-TEST_F(RocksdbLog, AnOlderLogHasNoUnfinishedWrite) {
-  write(300);
+TEST_F(RocksdbLog, AFileThatAnotherFollowsHasNoUnfinishedWrite) {
+  const std::size_t first_bytes = content_bytes(write(300));
   const std::string log = write(40'000);
   const std::string copy = dir_.sub("two logs");
   std::filesystem::copy(dir_.sub("running"), copy);
   const std::filesystem::path older = log_in(copy);
-  std::ofstream(copy + "/9" + older.filename().string()) << std::string(disk_sector_bytes, '\0');  // unfinished
-  for (const std::size_t zeros_from : {4'096U, 32'768U}) {  // inside a fragment, and between two of one write
+  running_.reset();  // That begins the next file. The copy gets it, but not the checkpoint.
+  for (const std::filesystem::path& file : {log_in(dir_.sub("running")), dir_.path() / "running" / "SYNCED"}) {
+    std::filesystem::copy(file, copy, std::filesystem::copy_options::overwrite_existing);
+  }
+  for (const std::size_t zeros_from : {first_bytes, std::size_t{4'096}}) {  // between two frames, and inside one
     std::ofstream(older, std::ios::binary) << log.substr(0, zeros_from) << std::string(log.size() - zeros_from, '\0');
     const auto store = open_after_backup(copy);
     ASSERT_FALSE(store.has_value()) << zeros_from;
@@ -130,6 +133,17 @@ TEST_F(RocksdbLog, AnOlderLogHasNoUnfinishedWrite) {
   }
   std::ofstream(older, std::ios::binary) << log;
   EXPECT_EQ(bytes(*open(copy), key_of(1)), values_[1]);
+}
+
+TEST_F(RocksdbLog, AValueThatHoldsACopyOfTheLogIsNoFrame) {
+  for (int i = 0; i < 5; ++i) write(300);
+  const std::string before = write(300);
+  values_.push_back(std::string(1'000, 'x') + before.substr(0, content_bytes(before)) + "end");
+  ASSERT_TRUE(apply(*running_, {put(key_of(values_.size() - 1), values_.back(), values_.size())}).has_value());
+  std::ifstream file(log_in(dir_.sub("running")), std::ios::binary);
+  std::string log{std::istreambuf_iterator<char>(file), {}};
+  const std::size_t lost_at = (content_bytes(before) / disk_sector_bytes + 1) * disk_sector_bytes;
+  expect_all_but_the_last(log.replace(lost_at, disk_sector_bytes, disk_sector_bytes, '\0'), false);
 }
 
 TEST_F(RocksdbLog, AChangedByteIsDamage) {
@@ -141,11 +155,11 @@ TEST_F(RocksdbLog, AChangedByteIsDamage) {
     changed[at] = static_cast<char>(changed[at] ^ 0x10);
     return changed;
   };
-  for (std::size_t at = second_at; at < second_at + 10; ++at) {  // checksum, length, type and data
+  for (std::size_t at = second_at; at < second_at + 40; at += 3) {  // the frame's head, and its body
     SCOPED_TRACE(at);
     expect_damaged(changed_at(at));
   }
-  expect_damaged(changed_at(last_at + 20));
+  expect_damaged(changed_at(last_at + 60));
 }
 
 }  // namespace

@@ -63,8 +63,16 @@ class RocksdbOpen : public RocksdbTest {
     write_keys(*store, 50, 100);
     fs::copy(dir_.sub("running"), data());
     // Remove the zeros at the log's end, so that the tests damage its content. rocksdb_log_test.cc keeps them.
-    const fs::path log = file_like(".log");
-    fs::resize_file(log, read_file(log).find_last_not_of('\0') + 1);
+    // The content ends with one zero, which is the effect of the last write.
+    fs::resize_file(newest_log(), read_file(newest_log()).find_last_not_of('\0') + 2);
+  }
+
+  fs::path newest_log() const {
+    fs::path newest;
+    for (const auto& entry : fs::directory_iterator(data())) {
+      if (entry.path().extension() == ".wal") newest = std::max(newest, entry.path());
+    }
+    return newest;
   }
 
   void write_keys(Store& store, int from, int to) {
@@ -117,7 +125,7 @@ class RocksdbOpen : public RocksdbTest {
   void remove_logs() {
     std::vector<fs::path> logs;
     for (const auto& entry : fs::directory_iterator(data())) {
-      if (entry.path().extension() == ".log") logs.push_back(entry.path());
+      if (entry.path().extension() == ".wal") logs.push_back(entry.path());
     }
     ASSERT_FALSE(logs.empty());
     for (const fs::path& log : logs) fs::remove(log);
@@ -134,32 +142,14 @@ class RocksdbOpen : public RocksdbTest {
   void set_format(const std::string& text) {
     rocksdb::DBOptions options;
     std::vector<rocksdb::ColumnFamilyDescriptor> families;
-    for (const char* name : {"default", "records", "purge", "changes", "meta", "tombstones"}) {
+    for (const char* name : {"default", "records", "purge", "meta", "tombstones"}) {
       families.push_back({name, {}});
     }
     std::vector<rocksdb::ColumnFamilyHandle*> handles;
     rocksdb::DB* opened = nullptr;
     ASSERT_TRUE(rocksdb::DB::Open(options, data(), families, &handles, &opened).ok());
     const std::unique_ptr<rocksdb::DB> db(opened);
-    ASSERT_TRUE(db->Put({}, handles[4], "format", text).ok());
-    for (auto* handle : handles) ASSERT_TRUE(db->DestroyColumnFamilyHandle(handle).ok());
-  }
-
-  // As the program before the change log left it.
-  void make_format_1() {
-    set_format("1");
-    rocksdb::DBOptions options;
-    std::vector<rocksdb::ColumnFamilyDescriptor> families;
-    for (const char* name : {"default", "records", "purge", "changes", "meta", "tombstones"}) {
-      families.push_back({name, {}});
-    }
-    std::vector<rocksdb::ColumnFamilyHandle*> handles;
-    rocksdb::DB* opened = nullptr;
-    ASSERT_TRUE(rocksdb::DB::Open(options, data(), families, &handles, &opened).ok());
-    const std::unique_ptr<rocksdb::DB> db(opened);
-    ASSERT_TRUE(db->Delete({}, handles[4], "change_log").ok());
-    ASSERT_TRUE(db->DropColumnFamily(handles[3]).ok());
-    ASSERT_TRUE(db->DropColumnFamily(handles[5]).ok());
+    ASSERT_TRUE(db->Put({}, handles[3], "format", text).ok());
     for (auto* handle : handles) ASSERT_TRUE(db->DestroyColumnFamilyHandle(handle).ok());
   }
 
@@ -220,24 +210,8 @@ TEST_F(RocksdbOpen, FinishesACreationThatWasCutShort) {
 
 TEST_F(RocksdbOpen, RefusesANewerFormat) {
   make_database();
-  set_format("7");
-  expect_refused(ErrorCode::precondition, "has format 7");
-}
-
-TEST_F(RocksdbOpen, ADatabaseOfFormat1GetsAChangeLog) {
-  make_database();
-  make_format_1();
-  EXPECT_EQ(bytes(*open_a_backup(), "key-7"), "value of key-7");
-  auto store = open(data());
-  EXPECT_EQ(bytes(*store, "key-7"), "value of key-7");
-  const auto begun = executor_.run(store->change_log_state(soon())).value();
-  EXPECT_EQ(begun.newest.position, 0U);
-  ASSERT_TRUE(apply(*store, {put("new", "v", 1000)}).has_value());
-  store = nullptr;
-  store = open(data());
-  const auto later = executor_.run(store->change_log_state(soon())).value();
-  EXPECT_EQ(later.id, begun.id);
-  EXPECT_EQ(later.newest.position, 1U);
+  set_format("8");
+  expect_refused(ErrorCode::precondition, "has format 8");
 }
 
 TEST_F(RocksdbOpen, RefusesAFormatItCannotRead) {
@@ -363,7 +337,7 @@ TEST_F(RocksdbOpen, RefusesADamagedManifest) {
 
 TEST_F(RocksdbOpen, RefusesALogThatIsDamagedInItsMiddle) {
   make_database();
-  const fs::path log = file_like(".log");
+  const fs::path log = newest_log();
   const std::string whole = read_file(log);
   for (const double where : {0.1, 0.5, 0.8}) {
     flip_byte(log, where);
@@ -376,7 +350,7 @@ TEST_F(RocksdbOpen, RefusesALogThatIsDamagedInItsMiddle) {
 TEST_F(RocksdbOpen, RefusesADatabaseWithoutItsLogs) {
   make_database();
   remove_logs();
-  expect_refused(ErrorCode::data_damaged, "log file is missing");
+  expect_refused(ErrorCode::data_damaged, "is missing");
   fs::remove_all(data());
 
   // Also one that was never anywhere but in its first log.
@@ -389,7 +363,7 @@ TEST_F(RocksdbOpen, RefusesADatabaseWithoutItsLogs) {
 
 TEST_F(RocksdbOpen, TakesALogWhoseEndWasTornOff) {
   make_database();
-  const fs::path log = file_like(".log");
+  const fs::path log = newest_log();
   fs::resize_file(log, fs::file_size(log) - 5);
   for (const auto& store : {open_a_backup(), open(data())}) {
     EXPECT_EQ(bytes(*store, "key-98"), "value of key-98");

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <array>
+#include <fstream>
 
 #include "contract/rocksdb_fixture.h"
 #include "support/unreliable_file_system.h"
@@ -159,21 +160,43 @@ TEST_F(RocksdbStoreTest, ABatcherMayRunOnTheWriteThread) {
 TEST_F(RocksdbStoreTest, LogsDoNotGrowWithoutBound) {
   RocksdbOptions options = options_at(data());
   options.write_buffer_bytes = std::size_t{1} << 20;
+  options.change_log_bytes_max = 4 * options.write_buffer_bytes;
   const auto store = open(options);
   // An expiry writes to the family `purge`, which alone would never fill a buffer.
   ASSERT_TRUE(apply(*store, {expiring(put("first", "v", 1), 1000)}).has_value());
-  const std::string value(std::size_t{64} << 10, 'v');
-  for (std::uint64_t i = 2; i < 500; ++i) ASSERT_TRUE(apply(*store, {put("k", value, i)}).has_value());
+  for (std::uint64_t i = 2; i < 500; ++i) {
+    ASSERT_TRUE(apply(*store, {put("k", std::string(std::size_t{64} << 10, static_cast<char>(i)), i)}).has_value());
+  }
   const auto logs_are_small = [&] {
     std::uintmax_t bytes = 0;
     for (const auto& entry : std::filesystem::directory_iterator(data())) {
       std::error_code is_deleted;
       const std::uintmax_t size = entry.file_size(is_deleted);
-      if (entry.path().extension() == ".log" && !is_deleted) bytes += size;
+      if (entry.path().extension() == ".wal" && !is_deleted) bytes += size;
     }
     return bytes <= 6 * options.write_buffer_bytes;
   };
   EXPECT_TRUE(eventually(logs_are_small));
+}
+
+TEST_F(RocksdbStoreTest, EditsOfALargeValueLeaveAStartLittleToReplay) {
+  RocksdbOptions options = options_at(data());
+  options.write_buffer_bytes = std::size_t{1} << 20;
+  const auto store = open(options);
+  std::string value(std::size_t{256} << 10, 'v');
+  for (std::uint64_t i = 1; i <= 200; ++i) {
+    value[i] = 'e';
+    ASSERT_TRUE(apply(*store, {put("k", value, i)}).has_value());
+  }
+  EXPECT_LT(metric_value("armazem_store_log_bytes"), 4 * value.size()) << "the log has edits";
+  EXPECT_TRUE(eventually([] { return metric_value("armazem_store_live_data_bytes") > 0; })) << "a checkpoint came";
+}
+
+TEST_F(RocksdbStoreTest, AStartLeavesAFileThatIsOnlyNamedLikeItsLog) {
+  open(data());
+  std::ofstream(data() + "/20240101.wal") << "of another program";
+  open(data());
+  EXPECT_TRUE(std::filesystem::exists(data() + "/20240101.wal"));
 }
 
 }  // namespace

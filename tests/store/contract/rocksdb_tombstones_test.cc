@@ -48,6 +48,7 @@ TEST_F(RocksdbTombstones, AnIdleStoreRemovesOnlyThoseBeforeTheHorizon) {
   delete_anonymously("old", 100);
   delete_anonymously("written again", 100);
   delete_anonymously("new", 200);
+  ASSERT_EQ(entries_in(rocks::tombstones_at), 3);
   ASSERT_TRUE(apply(*store_, {put("written again", "v", 150)}).has_value());
   ASSERT_EQ(entries_in(rocks::tombstones_at), 3);
   ASSERT_TRUE(executor_.run(store_->purge({epoch_ms + 200}, soon())).has_value());
@@ -66,7 +67,7 @@ TEST_F(RocksdbTombstones, ATableOfDeletedRecordsStartsNoCompactionButOneOfTheInd
     rocksdb::WriteBatch batch;
     for (int job = 0; job < 2'000; ++job) batch.Delete(handle, "job:" + std::to_string(job));
     EXPECT_TRUE(engine->db->SetOptions(handle, {{"disable_auto_compactions", "true"}}).ok());
-    EXPECT_TRUE(engine->write(batch).ok() && engine->db->Flush({}, handle).ok());
+    EXPECT_TRUE(engine->write_unlogged(batch).ok() && engine->db->Flush({}, handle).ok());
     return engine->property(family, rocksdb::DB::Properties::kCompactionPending) != 0;
   };
   EXPECT_FALSE(starts_compaction(rocks::records_at));

@@ -1,6 +1,7 @@
 armazem_test(power_loss_test
   LABEL crash
-  SOURCES commit_pipeline_test.cc power_loss_test.cc redis_power_loss_test.cc ../../support/unreliable_file_system.cc
+  SOURCES checkpoint_power_loss_test.cc commit_pipeline_test.cc power_loss_test.cc redis_power_loss_test.cc
+          ../../support/unreliable_file_system.cc
   USES armazem_rocksdb armazem_rocksdb_driver armazem_resp)
 
 add_library(failing_allocation MODULE failing_allocation.cc)

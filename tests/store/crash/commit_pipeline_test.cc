@@ -1,4 +1,5 @@
 // Batches that are decided while the disk holds the sync of an earlier one (docs/design/writes.md).
+#include <format>
 #include <future>
 #include <set>
 
@@ -112,21 +113,25 @@ TEST_F(HeldSync, OnlyLaterBatchesSeeABatchBeforeItsSync) {
   EXPECT_EQ(bytes(*store_, "a") + "," + bytes(*store_, "b"), "1,");
 }
 
-TEST_F(HeldSync, APowerCutLeavesAMergedWriteWholeOrNotAtAll) {
+TEST_F(HeldSync, APowerCutLeavesTheFirstBatchesOfASharedWriteWhole) {
   hold(push_numbers("from", 100));
   for (int i = 0; i < 60; ++i) EXPECT_EQ(decide(move_number("from", "to")), std::to_string(i));
   disk_->release_syncs(1);
   ASSERT_TRUE(eventually([&] { return tickets_.front()->has_ended() && disk_->held_syncs() == 1; }));
-  std::set<std::string> states;
+  std::set<int> counts;
   for (unsigned seed = 0; seed < 40; ++seed) {
     std::mt19937_64 random(seed);
     const std::string copy = dir_.sub(std::to_string(seed));
     disk_->copy_as_after_power_loss(copy, random);
     const std::vector<Script> sums = {sum_of_lists({"from"}), sum_of_lists({"to"})};
     ASSERT_TRUE(executor_.run(open(copy)->write(tiny_pages(sums), {}, soon())));
-    states.insert(sums[0]->answer + ", " + sums[1]->answer);
+    const int moved = std::stoi(sums[1]->answer);
+    const int moved_sum = moved * (moved - 1) / 2;
+    EXPECT_EQ(sums[0]->answer, std::format("{} {}", 100 - moved, 4950 - moved_sum));
+    EXPECT_EQ(sums[1]->answer, std::format("{} {}", moved, moved_sum));
+    counts.insert(moved);
   }
-  EXPECT_EQ(states, std::set<std::string>({"100 4950, 0 0", "40 3180, 60 1770"}));
+  EXPECT_TRUE(counts.contains(0) && counts.contains(60) && counts.size() > 2);
 }
 
 TEST_F(HeldSync, ASurveyFindsTheKeysOfDeferredBatches) {
@@ -145,7 +150,7 @@ TEST_F(HeldSync, ASurveyFindsTheKeysOfAFailedWriteThatHasSurvived) {
   decide(needless_reads());
   auto surveying = begin(increment("b"));
   EXPECT_TRUE(is_waiting(surveying));
-  disk_->fail_syncs(".log", 1);
+  disk_->fail_syncs(".wal", 1);
   disk_->release_syncs();
   surveying.wait();
   finish_survey();
@@ -195,7 +200,7 @@ TEST_F(HeldSync, BatchesBehindAFailedSyncAreWrittenAgainInOrder) {
   decide(increment("b"));
   decide(deletion_of("b"));
   decide(increment("a"));
-  disk_->fail_syncs(".log", 1);
+  disk_->fail_syncs(".wal", 1);
   release();
   for (const CommitTicket& ticket : tickets_) EXPECT_TRUE(ticket->result());
   EXPECT_EQ(metric_value("armazem_store_recoveries_total"), 1);
@@ -212,7 +217,7 @@ TEST_F(HeldSync, ABatchThatIsMissingFromTheLogIsWrittenAgain) {
   commit(push_numbers("from", 100));
   hold(increment("a"));
   for (int i = 0; i < 10; ++i) decide(move_number("from", "to"));
-  disk_->fail_appends(".log", 1);
+  disk_->fail_appends(".wal", 1);
   release();
   EXPECT_TRUE(tickets_.back()->result());
   EXPECT_EQ(metric_value("armazem_store_recoveries_total"), 1);
@@ -227,7 +232,7 @@ TEST_F(HeldSync, ALockThatKeptBatchesRenewDoesNotVanish) {
   time_.set_wall_ms(epoch_ms + 200);
   const Script look = total_of({"lock"});
   auto reading = std::async(std::launch::async, [&] { return TestExecutor().run(store_->read(*look, 1000, soon())); });
-  disk_->fail_syncs(".log", 1);
+  disk_->fail_syncs(".wal", 1);
   disk_->release_syncs(1);
   ASSERT_TRUE(eventually([&] { return metric_value("armazem_store_recoveries_total") == 1; }));
   EXPECT_TRUE(is_waiting(reading));
@@ -240,7 +245,7 @@ TEST_F(HeldSync, AListOfKeysThatLacksThoseOfKeptBatchesIsRefused) {
   hold(increment("a"));
   auto listing = begin(count_of_keys());
   EXPECT_TRUE(is_waiting(listing));
-  disk_->fail_syncs(".log", 1);
+  disk_->fail_syncs(".wal", 1);
   disk_->release_syncs();
   EXPECT_EQ(listing.get(), "failed");
   EXPECT_EQ(commit(count_of_keys()), "1");
@@ -253,7 +258,7 @@ TEST_F(HeldSync, ASecondFailureFailsAllLaterBatchesAndLeavesNothingOfThem) {
   decide(total_of({"a"}));
   for (int i = 0; i < 10; ++i) decide(move_number("from", "to"));
   decide(increment("a"));
-  disk_->fail_syncs(".log", 2);
+  disk_->fail_syncs(".wal", 2);
   release();
   for (const CommitTicket& ticket : tickets_) ASSERT_FALSE(ticket->result());
   EXPECT_EQ(tickets_.front()->result().error().code, ErrorCode::outcome_unknown);
@@ -269,7 +274,7 @@ TEST_F(HeldSync, ASecondFailureFailsAllLaterBatchesAndLeavesNothingOfThem) {
 TEST_F(HeldSync, ClosingTheStoreAmidAFailureEndsAllTickets) {
   hold(increment("a"));
   decide(increment("a"));
-  disk_->fail_syncs(".log", 2);
+  disk_->fail_syncs(".wal", 2);
   disk_->release_syncs();
   store_.reset();
   for (const CommitTicket& ticket : tickets_) EXPECT_TRUE(ticket->has_failed());

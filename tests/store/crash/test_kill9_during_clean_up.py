@@ -26,11 +26,7 @@ DROPPING = [
 
 
 def log_bytes(data: Path) -> int:
-    total = 0
-    for log in data.rglob("*.log"):
-        with contextlib.suppress(FileNotFoundError):
-            total += log.stat().st_size
-    return total
+    return len(max(data.glob("*.wal")).read_bytes().rstrip(b"\0"))
 
 
 def log_grows(data: Path) -> Callable[[], bool]:

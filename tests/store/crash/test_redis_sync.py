@@ -39,7 +39,7 @@ def test_one_sync_lies_between_a_pipeline_and_its_answers(start_server: Start, t
     syncs = [
         (first, last)
         for first, last, call, text in calls
-        if call in ("fdatasync", "fsync") and str(server.data) in text and ".log>" in text and text.endswith("= 0")
+        if call in ("fdatasync", "fsync") and str(server.data) in text and ".wal>" in text and text.endswith("= 0")
     ]
     assert len([first for first, last in syncs if received < first and last < answered[0]]) >= 1
     assert len([first for first, _ in syncs if received < first < answered[-1]]) <= 2, "one may be the sweep's"

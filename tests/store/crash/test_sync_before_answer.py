@@ -8,8 +8,8 @@ import pytest
 
 from support.wait import until
 
-# strace -f -y: "123 fdatasync(7</data/000004.log>) = 0", or in two lines when another thread comes between:
-#               "123 fdatasync(7</data/000004.log> <unfinished ...>" and "123 <... fdatasync resumed>) = 0"
+# strace -f -y: "123 fdatasync(7</data/000004.wal>) = 0", or in two lines when another thread comes between:
+#               "123 fdatasync(7</data/000004.wal> <unfinished ...>" and "123 <... fdatasync resumed>) = 0"
 CALL = re.compile(r"^(\d+) +(?:<\.\.\. (\w+) resumed>|(\w+)\()(.*)$")
 CALLS = "read,readv,recvfrom,recvmsg,write,writev,sendto,sendmsg,fdatasync,fsync"
 RECEIVING = {"read", "readv", "recvfrom", "recvmsg"}
@@ -102,7 +102,7 @@ def check(calls, data, method, key, status, version):
     assert received, f"the {method} was not seen coming in"
     assert answered, f"the {status} was not seen going out"
     synced = [(first, last, text) for first, last, name, text in calls
-              if name in ("fdatasync", "fsync") and data in text and ".log>" in text and re.search(r"= 0$", text)]
+              if name in ("fdatasync", "fsync") and data in text and ".wal>" in text and re.search(r"= 0$", text)]
     between = [text for first, last, text in synced if received[-1] < first and last < answered[0]]
     assert between, f"no sync of a log file between request (line {received[-1]}) and answer (line {answered[0]}); syncs: {synced}"
 
@@ -111,7 +111,7 @@ class TestTheJudge:
     """Known-good and known-bad traces: the check must tell them apart."""
 
     RECEIVED = (0, 0, "recvmsg", '9<socket:[1]>, {msg_iov=[{iov_base="PUT /store/k HTTP/1.1"}]} = 100')
-    SYNC = (2, 3, "fdatasync", "7</data/000004.log>) = 0")
+    SYNC = (2, 3, "fdatasync", "7</data/000004.wal>) = 0")
     ANSWER = (5, 5, "sendmsg", '9<socket:[1]>, {msg_iov=[{iov_base="HTTP/1.1 201 Created\\r\\nETag: \\"v\\""}]} = 100')
 
     def test_good(self):
@@ -119,8 +119,8 @@ class TestTheJudge:
 
     @pytest.mark.parametrize("calls", [
         [RECEIVED, ANSWER], [RECEIVED, ANSWER, (6, 7, *SYNC[2:])], [RECEIVED, (4, 6, *SYNC[2:]), ANSWER], [(3, 3, *RECEIVED[2:]), SYNC, ANSWER],
-        [RECEIVED, (2, 3, "fdatasync", "7</data/000004.log>) = -1 EIO (Input/output error)"), ANSWER],
-        [RECEIVED, (2, 3, "fdatasync", "7</data/MANIFEST-000005>) = 0"), ANSWER], [RECEIVED, (2, 3, "fdatasync", "7</elsewhere/000004.log>) = 0"), ANSWER],
+        [RECEIVED, (2, 3, "fdatasync", "7</data/000004.wal>) = -1 EIO (Input/output error)"), ANSWER],
+        [RECEIVED, (2, 3, "fdatasync", "7</data/MANIFEST-000005>) = 0"), ANSWER], [RECEIVED, (2, 3, "fdatasync", "7</elsewhere/000004.wal>) = 0"), ANSWER],
     ], ids=["none", "after", "ends-after", "begins-before", "failed", "other-file", "other-directory"])
     def test_bad(self, calls):
         with pytest.raises(AssertionError):

@@ -1,7 +1,7 @@
 // The staged batches that share one synced write, and its ticket.
 //
-// Thread rule: the strand adds batches until the committer's thread takes the group. From then on, that thread calls
-// `merged` and delivers the events, while the strand may still call `find`.
+// Thread rule: the strand adds batches until the committer's thread takes the group. From then on, that thread writes
+// them and delivers the events, while the strand may still call `find`.
 #pragma once
 
 #include <boost/unordered/unordered_flat_map.hpp>
@@ -19,11 +19,8 @@ namespace armazem::rocks {
 
 class CommitGroup {
  public:
-  // Returns the key's newest record, tombstone or page. It is empty if that is deleted, and nullopt if no batch has it.
-  [[nodiscard]] std::optional<std::string_view> find(const Engine& engine, std::string_view key);
-  // Returns one batch with the effect of all, which may be `buffer`. Jobs rewrite the same few pages again and again, so
-  // it has only the last operation on each key.
-  [[nodiscard]] rocksdb::WriteBatch& merged(const Engine& engine, rocksdb::WriteBatch& buffer) const;
+  // Returns the last operation on the key's record, tombstone or page, or null. It is valid until the next call.
+  [[nodiscard]] const Operation* find(std::string_view key);
 
   std::vector<std::unique_ptr<StagedBatch>> batches;
   std::size_t bytes = 0;
@@ -32,7 +29,7 @@ class CommitGroup {
 
  private:
   // Only `find` fills the index, so blind writes pay nothing for it.
-  boost::unordered_flat_map<std::string_view, std::string_view, TextHash> index_;
+  boost::unordered_flat_map<std::string_view, Operation, TextHash> index_;
   std::size_t indexed_batches_ = 0;
 };
 

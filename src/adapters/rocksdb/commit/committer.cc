@@ -15,7 +15,6 @@ namespace {
 
 constexpr std::size_t deferred_batch_bytes_max = std::size_t{1} << 20;
 constexpr std::size_t deferred_bytes_max = std::size_t{3} << 20;
-constexpr std::size_t large_batch_bytes = std::size_t{4} << 20;  // See `stage_log_end`.
 constexpr std::size_t batch_bytes_kept = std::size_t{8} << 20;
 constexpr std::size_t spare_batches_max = 8;
 constexpr std::size_t spare_batch_bytes_max = std::size_t{256} << 10;
@@ -41,7 +40,15 @@ Committer::~Committer() {
 // ---- the write
 
 Result<void> Committer::write(CommitGroup& group) {
-  Result<void> written = log_and_sync(group.merged(engine(), merged_));
+  // Only a batch whose write has failed has a position already.
+  const std::uint64_t logged = engine().write_back->now().position;
+  unlogged_.clear();
+  for (const auto& batch : group.batches) {
+    LogBatch& operations = batch->operations;
+    if (!operations.empty() && (operations.position == 0 || operations.position > logged))
+      unlogged_.push_back(&operations);
+  }
+  Result<void> written = log_and_sync();
   if (!written) {
     group.failure = written.error();
     return written;
@@ -53,16 +60,11 @@ Result<void> Committer::write(CommitGroup& group) {
   return {};
 }
 
-Result<void> Committer::log_and_sync(rocksdb::WriteBatch& operations) {
-  if (operations.Count() == 0) return {};  // Messages alone need no sync.
+Result<void> Committer::log_and_sync() {
+  if (unlogged_.empty()) return {};  // Messages alone need no sync.
   const MonotonicTime begun = time_.now();
   const std::chrono::nanoseconds used_before = io::thread_cpu_time();
-  Result<void> written = database_.write(operations);
-  if (written && operations.GetDataSize() > large_batch_bytes) {
-    rocksdb::WriteBatch log_end;
-    stage_log_end(engine(), log_end);
-    written = database_.write(log_end);
-  }
+  Result<void> written = database_.write(unlogged_);
   const std::chrono::nanoseconds took = time_.now() - begun;
   writes_.add();
   sync_times_.observe(took);
@@ -76,7 +78,8 @@ Result<void> Committer::log_and_sync(rocksdb::WriteBatch& operations) {
 void Committer::abandon(const CommitGroup& group) {
   for (const auto& batch : group.batches) {
     batch->in_progress.reset();
-    if (group.failure && !batch->events.empty()) unannounced_change_ = group.batches.back()->newest_change();
+    const bool may_appear = batch->operations.position != 0 && !batch->events.empty();
+    if (may_appear && !unannounced_position_) unannounced_position_ = batch->operations.position;
   }
 }
 
@@ -115,8 +118,6 @@ Task<void> Committer::recover_kept() {
 
 void Committer::recover() {
   drain();
-  newest_change_.reset();
-  ++recoveries_;
   database_.reopen(copies_on_disk * deferred_bytes());
   for (; !deferred_.empty() && database_.admit_write() && write(deferred_.front()); deferred_.pop_front()) {
     deferred_.front().ticket->end({});
@@ -142,54 +143,47 @@ Result<void> Committer::admit() {
   return database_.admit_write();
 }
 
-Result<void> Committer::begin() {
+void Committer::begin() {
   stop_counting();
   forget_ended();
-  if (!newest_change_) {
-    const Result<std::uint64_t> newest = newest_position(engine());
-    if (!newest) return fail(database_.cannot_write(newest.error()));
-    newest_change_ = *newest;
-    // If the write that failed has left nothing behind, nobody has missed its events.
-    if (unannounced_change_ && *newest >= *unannounced_change_) feed_.report_gap(FeedGap::loss);
-    unannounced_change_.reset();
-  }
+  // If the write that failed has left nothing behind, nobody has missed its events.
+  if (unannounced_position_ && engine().write_back->now().position >= *unannounced_position_)
+    feed_.report_gap(FeedGap::loss);
+  unannounced_position_.reset();
   if (!batch_ && !spare_.empty()) {
     batch_ = std::move(spare_.back());
     spare_.pop_back();
   }
   if (!batch_ || batch_->bytes() > batch_bytes_kept) batch_ = std::make_unique<StagedBatch>();
-  batch_->begin(engine(), *newest_change_);
-  return {};
+  batch_->begin(engine());
 }
 
 Result<void> Committer::commit() {
   drain();
   StagedBatch& batch = *batch_;
-  batch.finish();
-  newest_change_ = batch.newest_change();
   CommitGroup alone;
   alone.batches.push_back(std::move(batch_));
   Result<void> written = keeps_ ? after_failed_write() : write(alone);
   if (!written) abandon(alone);
-  if (written && batch.operations.Count() > 0) {
-    database_.reclaimer().note_batch(batch.operations.GetDataSize(), batch.garbage_bytes);
+  if (written && !batch.operations.empty()) {
+    database_.reclaimer().note_batch(batch.operations.bytes(), batch.garbage_bytes);
   }
   if (batch.bytes() <= batch_bytes_kept) batch_ = std::move(alone.batches.front());
   return written;
 }
 
 // Removed ranges are read from the database. The free space does not show deferred batches, so all of them must fit.
+// A write that is not synced is quicker than its hand-over.
 bool Committer::may_defer() const {
-  return !keeps_ && !batch_->has_removals() && batch_->bytes() <= deferred_batch_bytes_max &&
-         deferred_bytes() + batch_->bytes() <= deferred_bytes_max &&
+  return database_.options().syncs_each_write() && !keeps_ && !batch_->has_removals() &&
+         batch_->bytes() <= deferred_batch_bytes_max && deferred_bytes() + batch_->bytes() <= deferred_bytes_max &&
          database_.disk().has_spare(copies_on_disk * deferred_bytes_max);
 }
 
 Result<CommitTicket> Committer::commit_later() {
   forget_ended();
   StagedBatch& batch = *batch_;
-  batch.finish();
-  const bool needs_sync = batch.operations.Count() > 0;
+  const bool needs_sync = !batch.operations.empty();
   if (!may_defer() || (!needs_sync && deferred_.empty())) {
     if (Result<void> written = commit(); !written) return fail(std::move(written.error()));
     return CommitTicket();
@@ -200,8 +194,7 @@ Result<CommitTicket> Committer::commit_later() {
     return deferred_.back().ticket;
   }
   deferrals_.add();
-  newest_change_ = batch.newest_change();
-  if (needs_sync) database_.reclaimer().note_batch(batch.operations.GetDataSize(), batch.garbage_bytes);
+  if (needs_sync) database_.reclaimer().note_batch(batch.operations.bytes(), batch.garbage_bytes);
   MutexLock lock(mutex_);
   if (open_ == nullptr) {
     open_ = &deferred_.emplace_back();
@@ -229,7 +222,7 @@ void Committer::forget_ended() {
     CommitGroup& group = deferred_.front();
     if (!group.ticket->has_ended()) return;
     for (auto& batch : group.batches) {
-      const bool is_small = batch->operations.Data().capacity() <= spare_batch_bytes_max;
+      const bool is_small = batch->operations.capacity() <= spare_batch_bytes_max;
       if (is_small && spare_.size() < spare_batches_max) spare_.push_back(std::move(batch));
     }
   }
@@ -248,31 +241,37 @@ Database& Committer::drained() {
   return database_;
 }
 
-std::optional<std::string_view> Committer::find_deferred(std::string_view key) {
+std::optional<RecordTable::Held> Committer::find_deferred(std::string_view key) {
   for (CommitGroup& group : std::views::reverse(deferred_)) {
-    if (const std::optional<std::string_view> staged = group.find(engine(), key)) return staged;
+    const Operation* const staged = group.find(key);
+    if (staged == nullptr) continue;
+    return RecordTable::Held{
+        staged->kind, staged->rest.empty() ? staged->head : joined_.assign(staged->head).append(staged->rest), true};
   }
   return std::nullopt;
 }
 
-// A record gets into the hot table when it is written, and a page when it is read.
-rocksdb::Status Committer::find_stored(std::string_view key, HotRecords::Ticket miss,
-                                       rocksdb::PinnableSlice& stored) const {
-  rocksdb::Status status = engine().find(rocksdb::ReadOptions(), key, stored);
-  if (status.ok() && key.starts_with(page_key_prefix)) engine().hot->offer(key, stored.ToStringView(), miss);
+// A record gets into the table when it is written, and a page also when it is read.
+rocksdb::Status Committer::find_spilled(std::string_view key, rocksdb::PinnableSlice& stored) const {
+  OperationKind kind{};
+  rocksdb::Status status = engine().find_spilled(rocksdb::ReadOptions(), key, stored, kind);
+  if (status.ok() && key.starts_with(page_key_prefix)) {
+    std::ignore = engine().table->offer(key, Operation{kind, key, stored.ToStringView()}, RecordTable::latest);
+  }
   return status;
 }
 
 bool Committer::has_index_entry(std::string_view entry) const {
-  rocksdb::PinnableSlice empty;
-  return engine().db->Get(rocksdb::ReadOptions(), engine().purge_entries(), entry, &empty).ok();
+  std::string empty;
+  return engine().find_in(purge_at, entry, empty).ok();
 }
 
 Result<void> Committer::load_removals(RangeRemovals& removals) {
   if (engine().hides_nothing_from != Engine::not_yet) return {};
-  const Result<Lookup> found = find_removals(engine(), rocksdb::kReadAllTier, nullptr, removals);
+  // No deferred batch has removals, so none can overtake this read.
+  const Result<Lookup> found = find_removals(engine(), rocksdb::kReadAllTier, {RecordTable::latest}, removals);
   if (!found) return fail(found.error());
-  if (removals.empty()) engine().hides_nothing_from = engine().db->GetLatestSequenceNumber();
+  if (removals.empty()) engine().hides_nothing_from = engine().write_back->now().position;
   return {};
 }
 

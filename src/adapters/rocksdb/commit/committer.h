@@ -1,15 +1,15 @@
 // The one owner of durability: it makes every write of the store, one synced write at a time (docs/design/writes.md).
 //
 // A batch is written at once, or it is *deferred*: the committer's thread writes it, and the strand decides the next ones
-// meanwhile. RocksDB shows a write only after its sync, so readers, backups and the archive never see a deferred batch.
+// meanwhile. The table shows a write only after its sync, so readers, backups and the archive never see a deferred batch.
 // The strand must see it. So its code has no other way to the data than `find`, which knows the deferred batches, and
 // `drained`, which waits for them.
 //
 // Order of effects: log, sync, visible to readers, events, end of the ticket.
 //
 // If a deferred write fails, it is *kept* with the batches that were decided after it, and new ones are refused. The strand
-// opens the database again at once, and writes the kept batches in their order. The log may already have the first one, but
-// writing the same operations twice changes nothing. So after a single failure, callers only see a slow sync. If this try
+// opens the database again at once, and writes the kept batches in their order. It leaves out those that
+// the log already has. So after a single failure, callers only see a slow sync. If this try
 // fails too, the kept batches fail, because reads of expired keys and the server's stop wait for them.
 //
 // Thread rule: the store's strand, except for `feed` and `recover_on`.
@@ -49,7 +49,7 @@ class Committer {
   // Call it first. It recovers from a failed write when that is due. An error means that nothing was done.
   [[nodiscard]] Result<void> admit();
   // Begins an empty batch, and drops one that was not committed.
-  [[nodiscard]] Result<void> begin();
+  void begin();
   [[nodiscard]] StagedBatch& batch() noexcept { return *batch_; }
   // Returns when the batch and all before it are durable.
   [[nodiscard]] Result<void> commit();
@@ -60,44 +60,55 @@ class Committer {
 
   // ---- the data as all committed batches leave it
 
-  // Calls `use` with the key's record, tombstone or page as it is stored.
+  // Calls `use(stored, is_checked)` with the key's record, tombstone or page. `is_checked` says that a page needs no check.
   template <class Use>
   [[nodiscard]] rocksdb::Status find(std::string_view key, const Use& use) {
-    if (const std::optional<std::string_view> staged = find_deferred(key)) {
-      if (staged->empty()) return rocksdb::Status::NotFound();
-      use(*staged);
-      return rocksdb::Status::OK();
-    }
-    const std::optional<HotRecords::Ticket> miss = engine().hot->find(key, use);
-    if (!miss) return rocksdb::Status::OK();
+    const Known known = find_in_memory(key, use);
+    if (known != Known::nothing) return known == Known::stored ? rocksdb::Status::OK() : rocksdb::Status::NotFound();
     rocksdb::PinnableSlice stored;
-    rocksdb::Status status = find_stored(key, *miss, stored);
-    if (status.ok()) use(stored.ToStringView());
+    rocksdb::Status status = find_spilled(key, stored);
+    if (status.ok()) use(stored.ToStringView(), false);
     return status;
   }
-  // Returns whether the index of the sweep has this entry on disk. The entries of deferred batches do not count.
+  // The same without asking RocksDB.
+  enum class Known : std::uint8_t { nothing, absent, stored };
+  template <class Use>
+  Known find_in_memory(std::string_view key, const Use& use) {
+    Known known = Known::nothing;
+    const auto show = [&](const RecordTable::Held& held) {
+      known = held.kind == OperationKind::removal ? Known::absent : Known::stored;
+      if (known == Known::stored) use(held.value, held.is_written);
+    };
+    if (const std::optional<RecordTable::Held> staged = find_deferred(key)) {
+      show(*staged);
+    } else {
+      engine().table->find(KeySpace::records, key, RecordTable::latest, show);
+    }
+    return known;
+  }
+  void trust_page(std::string_view key) const { engine().table->trust(key); }
+  // Returns whether the index of the sweep has this entry. The entries of deferred batches do not count.
   [[nodiscard]] bool has_index_entry(std::string_view entry) const;
-  void prefetch(std::span<const std::string_view> keys) const { engine().hot->prefetch(keys); }
+  void prefetch(std::span<const std::string_view> keys) const { engine().table->prefetch(keys); }
   // Leaves `removals` as it is if the last call has found none, and no batch has staged any since.
   [[nodiscard]] Result<void> load_removals(RangeRemovals& removals);
   // Calls `drain`, as iterators and snapshots require. That holds until the next `commit_later`.
   [[nodiscard]] Database& drained();
+  // Calls `drain`, and returns the moment for iterating over that part.
+  [[nodiscard]] FixedMoment fix(TablePart part) { return drained().engine()->write_back->fix(part); }
 
   // ---- the state
 
   [[nodiscard]] WriteSpace& space() noexcept { return database_; }
   [[nodiscard]] std::size_t deferred_bytes() const noexcept;
-  // What the strand has kept of earlier batches may be wrong when this number has changed.
-  [[nodiscard]] std::uint64_t recoveries() const noexcept { return recoveries_; }
   // How long a write waits for the disk. It follows the fastest of the recent writes.
   [[nodiscard]] std::chrono::nanoseconds sync_time() const noexcept { return sync_time_; }
   [[nodiscard]] Feed& feed() noexcept { return feed_; }
 
  private:
   [[nodiscard]] const Engine& engine() const noexcept { return *database_.engine(); }
-  [[nodiscard]] std::optional<std::string_view> find_deferred(std::string_view key);
-  [[nodiscard]] rocksdb::Status find_stored(std::string_view key, HotRecords::Ticket miss,
-                                            rocksdb::PinnableSlice& stored) const;
+  [[nodiscard]] std::optional<RecordTable::Held> find_deferred(std::string_view key);
+  [[nodiscard]] rocksdb::Status find_spilled(std::string_view key, rocksdb::PinnableSlice& stored) const;
   [[nodiscard]] bool may_defer() const;
   void forget_ended();
 
@@ -107,7 +118,7 @@ class Committer {
 
   // These run on the committer's thread, or on the strand after `drain`.
   [[nodiscard]] Result<void> write(CommitGroup& group);
-  [[nodiscard]] Result<void> log_and_sync(rocksdb::WriteBatch& operations);
+  [[nodiscard]] Result<void> log_and_sync();
   void abandon(const CommitGroup& group);
   void run_thread();
 
@@ -119,12 +130,11 @@ class Committer {
   std::unique_ptr<StagedBatch> batch_;
   std::vector<std::unique_ptr<StagedBatch>> spare_;  // They are kept for their memory.
   std::deque<CommitGroup> deferred_;  // The oldest is first.
-  std::optional<std::uint64_t> newest_change_;  // It is looked up after each opening of the database.
-  std::uint64_t recoveries_ = 0;
+  std::string joined_;  // It has the record that `find_deferred` has shown last.
 
   // These belong to the caller of `write`.
-  rocksdb::WriteBatch merged_;
-  std::optional<std::uint64_t> unannounced_change_;  // It is the last one of a failed write that had events.
+  std::vector<LogBatch*> unlogged_;
+  std::optional<std::uint64_t> unannounced_position_;  // It is that of the first batch with events of a failed write.
   std::atomic<std::chrono::nanoseconds> sync_time_{std::chrono::nanoseconds(0)};
 
   Mutex mutex_;

@@ -37,7 +37,7 @@ Result<void> Burial::bury_slice() {
   }
   stager_.stage_removals();
   const DiskSpace& disk = committer_.space().disk();
-  if (!disk.has_room_for(copies_on_disk * committer_.batch().operations.GetDataSize())) return fail(disk.full_error());
+  if (!disk.has_room_for(copies_on_disk * committer_.batch().operations.bytes())) return fail(disk.full_error());
   stager_.charge_sweep();
   if (auto committed = stager_.commit_clean_up(burying.freed_bytes); !committed) return committed;
   if (!burying.status.ok()) return fail(to_error(burying.status, "reading flushed records"));
@@ -55,8 +55,8 @@ std::optional<std::string> Burial::bury_range(const KeyRange& range, Burying& bu
   read.fill_cache = false;
   read.iterate_upper_bound = &end;
   read.max_skippable_internal_keys = skipped_deletions_max;
-  const Engine& engine = *committer_.drained().engine();
-  const std::unique_ptr<rocksdb::Iterator> at(engine.db->NewIterator(read, engine.records()));
+  const FixedMoment moment = committer_.fix(TablePart::keys);
+  const std::unique_ptr<rocksdb::Iterator> at = moment.iterate(records_at, read);
   std::string rest = range.first;
   for (at->Seek(range.first); at->Valid(); at->Next()) {
     rest = at->key().ToStringView();

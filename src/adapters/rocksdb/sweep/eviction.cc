@@ -69,8 +69,8 @@ Result<std::optional<std::string>> Eviction::evict_slice(const KeyRange& range) 
   read.fill_cache = false;
   read.iterate_upper_bound = &end;
   read.max_skippable_internal_keys = passed_deletions_max;
-  const Engine& engine = *committer_.drained().engine();
-  const std::unique_ptr<rocksdb::Iterator> at(engine.db->NewIterator(read, engine.records()));
+  const FixedMoment moment = committer_.fix(TablePart::keys);
+  const std::unique_ptr<rocksdb::Iterator> at = moment.iterate(records_at, read);
   const std::uint64_t now_ms = time_.wall_ms();
   std::size_t records = 0;
   std::size_t read_bytes = 0;

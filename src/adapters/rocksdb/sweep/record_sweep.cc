@@ -87,12 +87,13 @@ Result<ExpireReport> RecordSweep::sweep_slice(const ExpireRequest& request) {
     from = std::max(from, numbered_key(due_in(lane, sweeping.time).last + 1));
   }
   Result<void> done;
+  const FixedMoment moment = committer_.fix(TablePart::index);
   for (const Lane lane : swept_lanes) {
-    if (done) done = sweep_lane(lane, starts[static_cast<std::size_t>(lane)], sweeping);
+    if (done) done = sweep_lane(moment, lane, starts[static_cast<std::size_t>(lane)], sweeping);
   }
   if (swept_record_.capacity() > swept_record_bytes_kept) free_buffer(swept_record_);
   const bool notes = note_is_due(trusted_ms, *noted_ms);
-  if (notes) batch().put(meta_at, clock_key, std::to_string(trusted_ms));
+  if (notes) batch().operations.add({OperationKind::meta, clock_key, std::to_string(trusted_ms)});
   if (done) done = stager_.commit_clean_up(sweeping.freed_bytes);
   if (!done) {
     stager_.sweep_from = {};
@@ -105,7 +106,8 @@ Result<ExpireReport> RecordSweep::sweep_slice(const ExpireRequest& request) {
   return sweeping.report;
 }
 
-Result<void> RecordSweep::sweep_lane(Lane lane, const std::string& start, Sweeping& sweeping) {
+Result<void> RecordSweep::sweep_lane(const FixedMoment& moment, Lane lane, const std::string& start,
+                                     Sweeping& sweeping) {
   const PlaceRange due = due_in(lane, sweeping.time);
   std::string& from = stager_.sweep_from[static_cast<std::size_t>(lane)];
   const std::string first = std::max(start, numbered_key(due.first));
@@ -114,7 +116,7 @@ Result<void> RecordSweep::sweep_lane(Lane lane, const std::string& start, Sweepi
   const rocksdb::Slice end_slice(end);
   rocksdb::ReadOptions read;
   read.iterate_upper_bound = &end_slice;
-  const std::unique_ptr<rocksdb::Iterator> at(engine().db->NewIterator(read, engine().purge_entries()));
+  const std::unique_ptr<rocksdb::Iterator> at = moment.iterate(purge_at, read);
   at->Seek(first);
   if (at->Valid()) {
     sweeping.report.lag_ms = std::max(sweeping.report.lag_ms, lag_of(get_u64(at->key().ToStringView()), sweeping.time));
@@ -143,14 +145,14 @@ Result<void> RecordSweep::sweep_entry(std::string_view entry, Sweeping& sweeping
   sweeping.bytes_read += stored.size();
   auto head = decode_head(stored);
   if (head && stager_.removals.hides(key, *head)) {  // It was deleted, so it does not expire.
-    batch().remove(purge_at, entry);
+    batch().remove_place(entry);
     return {};
   }
   const bool had_value = head && !head->record.tombstone;
   // A damaged record is skipped, so that the later ones are still handled.
   const Swept swept = status.ok() && head ? sweep(key, head->record, place, sweeping.time) : Swept();
   if (swept.place == place) return {};
-  batch().remove(purge_at, entry);
+  batch().remove_place(entry);
   if (swept.place) stager_.stage_place(key, *swept.place);
   if (status.ok() && head && !swept.place && swept.action == Swept::Action::keep) return move_on(key, *head, place);
   if (swept.announced_at_ms) {
@@ -173,7 +175,7 @@ Result<void> RecordSweep::sweep_entry(std::string_view entry, Sweeping& sweeping
 void RecordSweep::sweep_pages(const Swept& swept, Sweeping& sweeping) {
   for (const Key& page : swept.dropped_pages)
     stager_.stage_place(page.text(), place_of_dropped_page(sweeping.time.trusted_ms));
-  for (const Key& page : swept.removed_pages) stager_.stage_deletion(page.text());
+  for (const Key& page : swept.removed_pages) stager_.stage_removal(page.text());
   const std::uint64_t page_bytes = stored_bytes_of(engine(), swept.removed_pages);
   batch().garbage_bytes += page_bytes;
   sweeping.freed_bytes += page_bytes;
@@ -186,11 +188,16 @@ void RecordSweep::sweep_pages(const Swept& swept, Sweeping& sweeping) {
 // `stored` is empty unless the record was found.
 rocksdb::Status RecordSweep::read_record(std::string_view key, std::string& stored) const {
   stored.clear();
-  if (!engine().hot->find(key, [&stored](std::string_view hot) { stored = hot; })) return rocksdb::Status::OK();
+  const auto take = [&stored](std::string_view held, bool /*is_checked*/) { stored = held; };
+  committer_.drain();
+  if (committer_.find_in_memory(key, take) != Committer::Known::nothing) {
+    return stored.empty() ? rocksdb::Status::NotFound() : rocksdb::Status::OK();
+  }
   rocksdb::ReadOptions read;
   read.fill_cache = false;
   rocksdb::PinnableSlice found(&stored);
-  rocksdb::Status status = engine().find(read, key, found);
+  OperationKind kind{};
+  rocksdb::Status status = engine().find_spilled(read, key, found, kind);
   if (status.ok() && found.IsPinned()) stored = found.ToStringView();
   return status;
 }
@@ -205,9 +212,9 @@ Result<void> RecordSweep::move_on(std::string_view key, const StoredRecord& stor
     // event of an expiry that was announced already.
     if ((place & lane_time_max) < *record.expires_at_ms - stored.lead_ms) return {};
     for (const Lane lane : {Lane::expiry, Lane::release}) {
-      rocksdb::PinnableSlice empty;
+      std::string empty;
       const std::string entry = numbered_key(place_in(lane, *record.expires_at_ms), key);
-      const rocksdb::Status status = engine().db->Get(rocksdb::ReadOptions(), engine().purge_entries(), entry, &empty);
+      const rocksdb::Status status = engine().find_in(purge_at, entry, empty);
       if (status.ok()) return {};
       if (!status.IsNotFound()) return fail(to_error(status, "looking for the entry of an expiry"));
     }
@@ -220,7 +227,7 @@ Result<void> RecordSweep::move_on(std::string_view key, const StoredRecord& stor
 Result<std::uint64_t> RecordSweep::noted_time() {
   if (noted_ms_) return *noted_ms_;
   std::string text;
-  const rocksdb::Status status = engine().db->Get(rocksdb::ReadOptions(), engine().meta(), clock_key, &text);
+  const rocksdb::Status status = engine().find_in(meta_at, clock_key, text);
   if (!status.ok() && !status.IsNotFound()) return fail(to_error(status, "reading the trusted time"));
   return noted_ms_.emplace(parse_digits<std::uint64_t>(text).value_or(0));
 }
@@ -252,9 +259,10 @@ Result<PurgeReport> RecordSweep::purge_slice(std::uint64_t before_ms, std::size_
 
   PurgeReport report;
   std::size_t scanned = 0;
-  const std::unique_ptr<rocksdb::Iterator> at(engine().db->NewIterator(read, engine().purge_entries()));
+  const FixedMoment moment = committer_.fix(TablePart::index);
+  const std::unique_ptr<rocksdb::Iterator> at = moment.iterate(purge_at, read);
   for (at->Seek(purge_from_); at->Valid() && scanned < limit; at->Next(), ++scanned) {
-    batch().remove(purge_at, at->key().ToStringView());
+    batch().remove_place(at->key().ToStringView());
     batch().garbage_bytes += at->key().size();
     const Result<IndexEntry> entry = parse_index_entry(at->key().ToStringView());
     if (!entry) return fail(entry.error());

@@ -35,7 +35,8 @@ class RecordSweep {
   [[nodiscard]] const Engine& engine() const { return *committer_.drained().engine(); }
   [[nodiscard]] StagedBatch& batch() noexcept { return committer_.batch(); }
   [[nodiscard]] Result<ExpireReport> sweep_slice(const ExpireRequest& request);
-  [[nodiscard]] Result<void> sweep_lane(Lane lane, const std::string& start, Sweeping& sweeping);
+  [[nodiscard]] Result<void> sweep_lane(const FixedMoment& moment, Lane lane, const std::string& start,
+                                        Sweeping& sweeping);
   [[nodiscard]] Result<void> sweep_entry(std::string_view entry, Sweeping& sweeping);
   void sweep_pages(const Swept& swept, Sweeping& sweeping);
   [[nodiscard]] rocksdb::Status read_record(std::string_view key, std::string& stored) const;

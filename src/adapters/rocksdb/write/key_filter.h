@@ -23,6 +23,7 @@ class KeyFilter {
   [[nodiscard]] bool may_have(std::uint64_t hash) const noexcept {
     return (~words_[word_of(hash)].load(std::memory_order_relaxed) & bits_of(hash)) == 0;
   }
+  void prefetch(std::uint64_t hash) const noexcept { __builtin_prefetch(&words_[word_of(hash)]); }
   // With one byte for each key, it takes 4 % of the absent keys for present.
   [[nodiscard]] bool is_full() const noexcept { return keys_.load(std::memory_order_relaxed) > bytes(); }
   [[nodiscard]] std::size_t bytes() const noexcept { return words_.size() * sizeof(std::uint64_t); }

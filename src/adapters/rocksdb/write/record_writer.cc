@@ -9,6 +9,7 @@
 
 #include "adapters/rocksdb/record_codec.h"
 #include "adapters/rocksdb/record_reads.h"
+#include "core/stamps.h"
 
 namespace armazem::rocks {
 
@@ -20,7 +21,6 @@ RecordWriter::RecordWriter(Committer& committer, Stager& stager, Burial& burial,
       batch_clock_(batch_clock),
       time_(time),
       checks_absent_keys_(options.checks_key_filter),
-      pages_(options.writer_page_bytes()),
       pop_mark_(options.path + "/POPPED") {
   // Jobs of the last run may still be out. But one start after the other must not give the reserve away.
   std::error_code ignored;
@@ -48,16 +48,26 @@ class RecordWriter::Source final : public RecordSource {
   }
 
   void load_page(PageSlot& page) override {
-    if (!writer_.pages_.take(page) && !failure) read_page(page);
+    if (!failure) read_page(page);
     if (writer_.reserve_pass_ != nullptr) writer_.reserve_pass_->meter().note_stored(page);
   }
 
   std::optional<KeyListing> list_keys(const KeyQuery& query) override {
     if (failure) return std::nullopt;
-    EngineSource stored(*writer_.committer_.drained().engine(), {});
+    const FixedMoment fixed = writer_.committer_.fix(TablePart::keys);
+    const Moment moment = fixed.moment();
+    EngineSource stored(*writer_.committer_.drained().engine(), moment, {});
     std::optional<KeyListing> listing = stored.list_keys(query);
     failure = stored.failure();
     return listing;
+  }
+
+  // So later batches need not check again what this one has read from the disk.
+  void trust_checked_pages(Workspace& workspace) const {
+    if (!has_unchecked_pages_) return;
+    workspace.for_each_page([this](const PageSlot& page) {
+      if (page.is_checked && !page.changed) writer_.committer_.trust_page(page.name.key().text());
+    });
   }
 
   std::optional<Error> failure;
@@ -65,12 +75,17 @@ class RecordWriter::Source final : public RecordSource {
  private:
   void read_page(PageSlot& page) {
     page.state = Slot::State::damaged;
-    const rocksdb::Status status = writer_.committer_.find(page.name.key().text(), [&page](std::string_view stored) {
+    const PageName::KeyBytes key = page.name.key_bytes();
+    const auto take = [&](std::string_view stored, bool is_checked) {
       const Result<StoredRecord> head = decode_head(stored);
       if (!head) return;
+      page.bytes.reserve(head->value.size() + page_growth_bytes);
       page.bytes = head->value;
       page.state = Slot::State::loaded;
-    });
+      page.is_checked = is_checked;
+      has_unchecked_pages_ = has_unchecked_pages_ || !is_checked;
+    };
+    const rocksdb::Status status = writer_.committer_.find({key.data(), key.size()}, take);
     if (status.ok() || status.IsNotFound()) return;
     Error error = to_error(status, "reading a record");
     if (error.code == ErrorCode::data_damaged) return;
@@ -78,8 +93,11 @@ class RecordWriter::Source final : public RecordSource {
     failure = std::move(error);
   }
 
+  static constexpr std::size_t page_growth_bytes = 64;  // So most insertions need no new allocation.
+
   RecordWriter& writer_;
   const Batch& batch_;
+  bool has_unchecked_pages_ = false;
 };
 
 Task<Result<BatchResult>> RecordWriter::write(Batch batch, ApplyGuard guard, Deadline deadline) {
@@ -87,7 +105,6 @@ Task<Result<BatchResult>> RecordWriter::write(Batch batch, ApplyGuard guard, Dea
   if (deadline.expired(time_.now())) co_return too_late("the write");
   if (auto checked = check_batch(batch.mutations); !checked) co_return fail(std::move(checked.error()));
   if (auto admitted = committer_.admit(); !admitted) co_return fail(std::move(admitted.error()));
-  if (std::exchange(recoveries_seen_, committer_.recoveries()) != committer_.recoveries()) pages_.clear();
   if (!stager_.uses_reserve) committer_.space().wait_for_flush();
   if (!committer_.space().disk().is_full()) {
     BatchResult result(batch);
@@ -134,11 +151,12 @@ Result<bool> RecordWriter::write_step(const StepRequest& request, BatchResult& r
     if (slot.changed) stager_.stage_write(slot.key->text(), *slot.record, slot.bytes(), before_[slot.index], now_ms);
   });
   stager_.stage_pages(step.workspace(), now_ms);
+  if (!stager_.uses_reserve) stage_overwrites(request, result, now_ms);
   if (!claim_room()) return false;
   stager_.charge_sweep();
   committer_.batch().in_progress = std::move(in_progress);
   if (auto committed = commit(request.batch, result); !committed) return fail(std::move(committed.error()));
-  step.workspace().for_each_page([this](PageSlot& page) { pages_.give_back(page); });
+  source.trust_checked_pages(step.workspace());
   step.name_used_keys(result);
   if (!removed.empty()) burial_.bury_some();  // So watches know all deletes of a small range before the answer.
   return true;
@@ -166,12 +184,48 @@ Result<void> RecordWriter::load(WriteStep& step, std::size_t bytes_max) {
   return load(others, room);
 }
 
+std::optional<Tick> RecordWriter::allow_blind_write(std::string_view key, std::uint64_t now_ms) noexcept {
+  return stager_.removals.number_for(key) == 0 ? stager_.stored_keys.allow_blind_write(key, now_ms) : std::nullopt;
+}
+
+void RecordWriter::stage_overwrites(const StepRequest& request, const BatchResult& result, std::uint64_t now_ms) {
+  for (std::size_t i = 0; i < request.batch.transactions.size(); ++i) {
+    Transaction* const transaction = request.batch.transactions[i].get();
+    if (!transaction->keys.empty() || result.endings[i] != Ending::done) continue;
+    auto* const overwriting = dynamic_cast<OverwritingTransaction*>(transaction);
+    if (overwriting != nullptr && overwriting->wants_overwrites) stage_overwrites(*overwriting, now_ms);
+  }
+}
+
+// The filters know all that the batch has staged so far, so these writes simply follow it.
+void RecordWriter::stage_overwrites(OverwritingTransaction& transaction, std::uint64_t now_ms) {
+  for (const Overwrite& one : transaction.overwrites) stager_.stored_keys.prefetch(one.key);
+  Tick tick = transaction.not_before;
+  for (const Overwrite& one : transaction.overwrites) {
+    const std::optional<Tick> unread = allow_blind_write(one.key, now_ms);
+    if (!unread) return;
+    tick = std::max(tick, unread->next());
+  }
+  Record record;
+  for (const Overwrite& one : transaction.overwrites) {
+    if (record.value.content_type != one.content_type) record.value = {{}, std::string(one.content_type), one.form};
+    record.version = Version::make(tick, stamps::op_for(std::nullopt, true, tick));
+    record.history.push({record.version, Effect::created_or_replaced});
+    committer_.batch().add_change(one.key, record, one.bytes);
+    stager_.stage_record(one.key, record, one.bytes);
+    transaction.newest = std::exchange(tick, tick.next());
+  }
+  reads_skipped_.add(transaction.overwrites.size());
+  transaction.note_overwritten();
+}
+
 void RecordWriter::skip_unwanted_records(WriteStep& step) {
   const std::uint64_t now_ms = time_.wall_ms();
   std::uint64_t skipped = 0;
+  for (const Slot& slot : step.slots()) stager_.stored_keys.prefetch(slot.key->text());
   for (Slot& slot : step.slots()) {
-    if (slot.wants_record || stager_.removals.number_for(slot.key->text()) != 0) continue;
-    slot.unread_up_to = stager_.stored_keys.allow_blind_write(slot.key->text(), now_ms);
+    if (slot.wants_record) continue;
+    slot.unread_up_to = allow_blind_write(slot.key->text(), now_ms);
     if (!slot.unread_up_to) continue;
     slot.state = Slot::State::loaded;
     ++skipped;
@@ -181,7 +235,7 @@ void RecordWriter::skip_unwanted_records(WriteStep& step) {
 
 Result<void> RecordWriter::load(std::span<const WriteStep::Load> loads, std::size_t& room) {
   while (!loads.empty() && room > 0) {
-    boost::container::static_vector<std::string_view, HotRecords::prefetched_keys_max> wanted;
+    boost::container::static_vector<std::string_view, RecordTable::prefetched_keys_max> wanted;
     const auto some = loads.first(std::min(loads.size(), wanted.capacity()));
     for (const WriteStep::Load& one : some) {
       if (!one.slot->unread_up_to) wanted.emplace_back(one.slot->key->text());
@@ -205,7 +259,8 @@ Result<void> RecordWriter::load(WriteStep::Load one, std::size_t& room) {
     one.slot->state = Slot::State::loaded;
     if (!checks_absent_keys_) return {};
   }
-  const rocksdb::Status status = committer_.find(key, [&](std::string_view stored) { take(one, stored, room); });
+  const rocksdb::Status status =
+      committer_.find(key, [&](std::string_view stored, bool /*is_checked*/) { take(one, stored, room); });
   if (status.ok()) {
     ARMAZEM_ASSERT(!is_absent && "the filter of stored keys lacks a key");
   } else if (status.IsNotFound()) {

@@ -12,7 +12,7 @@
 #include "adapters/rocksdb/sweep/burial.h"
 #include "adapters/rocksdb/write/reserve_pass.h"
 #include "adapters/rocksdb/write/stager.h"
-#include "adapters/rocksdb/write/writer_pages.h"
+#include "ports/overwrites.h"
 
 namespace armazem::rocks {
 
@@ -38,7 +38,11 @@ class RecordWriter {
   [[nodiscard]] Result<bool> write_step(const StepRequest& request, BatchResult& result);
   [[nodiscard]] Result<void> commit(const Batch& batch, BatchResult& result);
   [[nodiscard]] Result<void> load(WriteStep& step, std::size_t bytes_max);
+  // Returns the bound for the key's version, or nullopt if its record must be read.
+  [[nodiscard]] std::optional<Tick> allow_blind_write(std::string_view key, std::uint64_t now_ms) noexcept;
   void skip_unwanted_records(WriteStep& step);
+  void stage_overwrites(const StepRequest& request, const BatchResult& result, std::uint64_t now_ms);
+  void stage_overwrites(OverwritingTransaction& transaction, std::uint64_t now_ms);
   [[nodiscard]] Result<void> load(std::span<const WriteStep::Load> loads, std::size_t& room);
   [[nodiscard]] Result<void> load(WriteStep::Load one, std::size_t& room);
   void take(WriteStep::Load load, std::string_view stored, std::size_t& room);
@@ -58,8 +62,6 @@ class RecordWriter {
   BatchClock& batch_clock_;
   const TimeSource& time_;
   const bool checks_absent_keys_;
-  WriterPages pages_;
-  std::uint64_t recoveries_seen_ = 0;
   const SeededHash hash_;
   std::vector<Before> before_;  // by Slot::index
   ReservePass* reserve_pass_ = nullptr;  // It is set during a step that uses the reserve.

@@ -93,12 +93,12 @@ void RecordWriter::report_paused_pops(std::uint64_t count) {
 }
 
 bool RecordWriter::claim_room() {
-  const rocksdb::WriteBatch& staged = committer_.batch().operations;
+  const LogBatch& staged = committer_.batch().operations;
   if (reserve_pass_ == nullptr) {
-    const std::uint64_t bytes = copies_on_disk * (staged.GetDataSize() + committer_.deferred_bytes());
+    const std::uint64_t bytes = copies_on_disk * (staged.bytes() + committer_.deferred_bytes());
     return bytes <= overshoot_bytes_max || committer_.space().disk().has_spare(bytes);
   }
-  if (staged.Count() > 0) reserve_pass_->judge_size(staged.GetDataSize());
+  if (!staged.empty()) reserve_pass_->judge_size(staged.bytes());
   return !reserve_pass_->is_dropped();
 }
 

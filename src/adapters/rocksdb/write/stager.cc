@@ -3,15 +3,20 @@
 #include <algorithm>
 #include <utility>
 
+#include "adapters/common/store_rules.h"
+#include "adapters/rocksdb/log/edits.h"
 #include "core/page.h"
 #include "core/stamps.h"
 #include "core/sweep.h"
+#include "core/text.h"
 
 namespace armazem::rocks {
 namespace {
 
 // A deleted record and its marker take about this much besides key and value.
 constexpr std::size_t deletion_bytes = 64;
+constexpr std::size_t edited_bytes_min = 256;
+constexpr std::size_t edit_bytes_kept = std::size_t{64} << 10;
 
 std::optional<std::uint64_t> indexed_place_of(std::string_view key, const Record& record) noexcept {
   return is_anonymous_delete(key, record) ? std::nullopt : place_of(key, record);
@@ -26,7 +31,8 @@ Stager::Stager(Committer& committer, const TimeSource& time, const RocksdbOption
     : stored_keys(committer, options.key_filter_bytes != 0 ? options.key_filter_bytes : options.block_cache_bytes / 8),
       reserve(options.reserve_bytes),
       committer_(committer),
-      time_(time) {}
+      time_(time),
+      logs_edits_(!options.keeps_logs) {}
 
 // The database is asked before each batch, so a batch that was refused or has failed leaves nothing behind here.
 Result<void> Stager::load_removals() {
@@ -36,7 +42,7 @@ Result<void> Stager::load_removals() {
 }
 
 Result<void> Stager::begin() {
-  if (auto begun = committer_.begin(); !begun) return begun;
+  committer_.begin();
   stored_keys.look_after();
   return load_removals();
 }
@@ -75,15 +81,15 @@ void Stager::stage_write(std::string_view key, const Record& record, std::string
   }
   stage_record(key, record, bytes);
   if (place == before.place && before.lead_ms == 0) return;
-  if (before.place) batch().remove(purge_at, numbered_key(entry_waits ? entry : *before.place, key));
+  if (before.place) batch().remove_place(numbered_key(entry_waits ? entry : *before.place, key));
   if (!place) return;
   stage_place(key, *place);
   ++entries_added_;
 }
 
 void Stager::stage_internal_deletion(std::string_view key, const Before& before) {
-  stage_deletion(key);
-  if (before.place) batch().remove(purge_at, numbered_key(*before.place, key));
+  stage_removal(key);
+  if (before.place) batch().remove_place(numbered_key(*before.place, key));
 }
 
 // All leaves of a batch have the same record but for their bytes, and so have all inner pages.
@@ -98,12 +104,13 @@ void Stager::stage_pages(Workspace& workspace, std::uint64_t now_ms) {
       if (page.is_new) return;
       batch().garbage_bytes +=
           std::max(page.bytes.size(), limits::page_bytes_default);  // Earlier batches may have emptied it.
-      return stage_deletion(key);
+      return stage_removal(key);
     }
     if (page.changed) {
       std::string& head = PageView(page.bytes).is_leaf() ? leaf_head : inner_head;
       if (head.empty()) head = encode_head(record_of_page(page, now_ms));
-      batch().put(records_at, key, head, page.bytes);
+      page.is_new ? batch().operations.add({OperationKind::record, key, head, page.bytes})
+                  : stage_large(key, head, page.bytes, true);
     }
     if (page.fate == PageSlot::Fate::stays) return;
     stage_place(key, place_of_dropped_page(now_ms));
@@ -115,25 +122,45 @@ void Stager::stage_record(std::string_view key, const Record& record, std::strin
   stored_keys.note(key, record);
   head_.clear();
   append_head(head_, record, lead_ms, record.tombstone ? 0 : removals.number_for(key));
-  if (!record.tombstone || Key::is_internal(key)) return batch().put(records_at, key, head_, bytes);
-  stage_deletion(key);
-  batch().put(tombstones_at, key, head_);
+  if (record.tombstone && !Key::is_internal(key)) {
+    batch().operations.add({OperationKind::tombstone, key, head_});
+    batch().garbage_bytes += key.size() + deletion_bytes;
+  } else if (logged_whole(bytes)) {
+    batch().operations.add_record(key, head_, bytes);
+  } else {
+    stage_large(key, head_, bytes, false);
+  }
 }
 
-void Stager::stage_deletion(std::string_view key) {
-  batch().remove(records_at, key);
-  batch().garbage_bytes += key.size() + deletion_bytes;
+// It never reads the disk for a base. A page that has changed was checked before.
+void Stager::stage_large(std::string_view key, std::string_view head, std::string_view bytes, bool is_page) {
+  LogBatch& operations = batch().operations;
+  bool has_edit = false;
+  const auto compare = [&](std::string_view stored, bool /*is_checked*/) {
+    const Result<StoredRecord> base = decode_head(stored);
+    if (!base) return;
+    const RecordParts parts{stored.substr(0, stored.size() - base->value.size()), base->value};
+    has_edit = make_edit(parts, {head, bytes}, is_page, edit_);
+  };
+  if (logs_edits_ && bytes.size() >= edited_bytes_min && !operations.has_touched(key))
+    committer_.find_in_memory(key, compare);
+  if (has_edit) {
+    operations.add_edited_record(key, head, bytes, edit_);
+  } else {
+    operations.add({OperationKind::record, key, head, bytes});
+  }
+  if (edit_.capacity() > edit_bytes_kept) free_buffer(edit_);
 }
 
 // Earlier formats have their tombstones in `records`. A record may hide an old tombstone, which WATCH must not see again.
 void Stager::stage_removal(std::string_view key) {
-  stage_deletion(key);
-  if (!Key::is_internal(key)) batch().remove(tombstones_at, key);
+  batch().operations.add({OperationKind::removal, key});
+  batch().garbage_bytes += key.size() + deletion_bytes;
 }
 
 void Stager::stage_place(std::string_view key, std::uint64_t place) {
   std::string entry = numbered_key(place, key);
-  batch().put(purge_at, entry);
+  batch().operations.add({OperationKind::place, entry});
   std::string& from = sweep_from[static_cast<std::size_t>(lane_of(place))];
   // The first lane is only swept for what earlier programs left in it.
   if (lane_of(place) != Lane::retention && entry < from) from = std::move(entry);

@@ -56,7 +56,6 @@ class Stager {
 
   // These leave the index to the caller.
   void stage_record(std::string_view key, const Record& record, std::string_view bytes, std::uint64_t lead_ms = 0);
-  void stage_deletion(std::string_view key);
   void stage_removal(std::string_view key);
   void stage_place(std::string_view key, std::uint64_t place);
   // Stages the value of `removals`.
@@ -73,10 +72,15 @@ class Stager {
 
  private:
   [[nodiscard]] StagedBatch& batch() noexcept { return committer_.batch(); }
+  // Stages a page or a large value, as an edit if that pays.
+  void stage_large(std::string_view key, std::string_view head, std::string_view bytes, bool is_page);
 
   Committer& committer_;
   const TimeSource& time_;
-  std::string head_;  // It is kept for its memory.
+  const bool logs_edits_;
+  // These two are kept for their memory.
+  std::string head_;
+  std::string edit_;
   std::size_t entries_added_ = 0;
   Gauge removed_ranges_{"armazem_store_flushed_ranges",
                         "Flushed ranges of keys whose records are still being deleted."};

@@ -34,6 +34,13 @@ void StoredKeys::note(std::string_view key, const Record& record) {
   if (next_) next_->add(hash_(key), record);
 }
 
+void StoredKeys::prefetch(std::string_view key) const noexcept {
+  if (!trusted_) return;
+  const std::uint64_t hash = hash_(key);
+  trusted_->stored.prefetch(hash);
+  trusted_->must_be_read.prefetch(hash);
+}
+
 bool StoredKeys::is_absent(std::string_view key) const noexcept {
   return trusted_ && !trusted_->stored.may_have(hash_(key)) && !key.starts_with(page_key_prefix);
 }
@@ -61,7 +68,7 @@ bool StoredKeys::is_survey_due() const noexcept {
 void StoredKeys::begin_survey() {
   Database& database = committer_.drained();
   if (!database.admit_write()) return;  // The keys of a write that has just failed may appear later.
-  std::uint64_t keys = 0;
+  std::uint64_t keys = database.engine()->table->dirty_keys();
   for (const FamilyIndex family : {records_at, tombstones_at}) {
     keys += database.engine()->property(family, rocksdb::DB::Properties::kEstimateNumKeys);
   }
@@ -115,7 +122,9 @@ std::optional<std::string> StoredKeys::survey_from(Database& database, FamilyInd
   stop_counting();
   rocksdb::ReadOptions read;
   read.fill_cache = false;
-  const std::unique_ptr<rocksdb::Iterator> at(engine->db->NewIterator(read, engine->families[family]));
+  if (!engine->has(family)) return std::nullopt;
+  const FixedMoment moment = engine->write_back->fix(TablePart::keys);
+  const std::unique_ptr<rocksdb::Iterator> at = moment.iterate(family, read);
   at->Seek(first);
   const MonotonicTime end = MonotonicClock::now() + survey_piece_time;
   for (std::size_t count = 1; at->Valid(); at->Next(), ++count) {

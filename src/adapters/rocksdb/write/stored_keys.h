@@ -42,6 +42,8 @@ class StoredKeys {
   void look_after();
   // To be called before the record is written, because a write that fails may still take effect.
   void note(std::string_view key, const Record& record);
+  // Brings what the other calls need for this key into the processor's cache.
+  void prefetch(std::string_view key) const noexcept;
   // Returns false if it does not know.
   [[nodiscard]] bool is_absent(std::string_view key) const noexcept;
   // Call it when a key was read and not found. Enough of these are worth a survey.
