@@ -47,6 +47,7 @@ armazem_layer(resp
     execution/blocking_runner.cc
     execution/cost_meter.cc
     execution/plain_gets.cc
+    execution/plain_sets.cc
     execution/planner.cc
     execution/run.cc
     execution/run_keys.cc

@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "resp/execution/plain_sets.h"
 #include "resp/introspection/introspection.h"
 #include "resp/limits.h"
 #include "resp/pubsub/broker.h"
@@ -163,7 +164,8 @@ Connection::Planned Connection::plan(MonotonicTime begun) {
   Run& run = submitter_.run();
   const Planned planned = plan_requests(run);
   run.is_pipelined = !run.steps.empty() && (planned == Planned::enough || has_held || has_several_scripts(run));
-  run.is_sent_ahead = !run.steps.empty() && is_sent_ahead;
+  // The pacing of commits cannot count the keys of overwrites, which are a pipeline all the same.
+  run.is_sent_ahead = !run.steps.empty() && (is_sent_ahead || !run.overwrites.empty());
   return planned;
 }
 
@@ -171,6 +173,11 @@ Connection::Planned Connection::plan_requests(Run& run) {
   using Kind = RequestParser::Step::Kind;
   planner_.begin_run();
   const std::size_t steps_max = std::clamp(link_.in.capacity() / input_bytes_per_step, run_steps_min, run_steps_max);
+  const bool may_begin = run.steps.empty() && !reader_.is_dropping();
+  if (const std::size_t used = may_begin ? plan_plain_sets(session_, link_.in.unread(), steps_max, run) : 0; used > 0) {
+    reader_.skip(used);
+    return link_.in.unread().empty() ? Planned::all : Planned::enough;
+  }
   while (!link_.in.unread().empty()) {
     const bool is_enough = run.steps.size() >= steps_max || run.keys.size() >= run_keys_max ||
                            planner_.uncounted_bytes() > uncounted_bytes_max;

@@ -129,9 +129,14 @@ void Call::change_expiry(std::optional<std::int64_t> time_ms) {
   notify(events::generic, time_ms ? "expire" : "persist");
 }
 
+StringType type_of_string(std::string_view bytes) noexcept {
+  if (is_utf8(bytes)) return {"text/plain; charset=utf-8", ValueForm::text};
+  return {"application/octet-stream", ValueForm::bytes};
+}
+
 Value string_value(std::string bytes) {
-  if (is_utf8(bytes)) return {std::move(bytes), "text/plain; charset=utf-8", ValueForm::text};
-  return {std::move(bytes), "application/octet-stream", ValueForm::bytes};
+  const StringType type = type_of_string(bytes);
+  return {std::move(bytes), std::string(type.content_type), type.form};
 }
 
 std::optional<int> parse_database(std::string_view argument, Reply& reply) {

@@ -149,6 +149,12 @@ inline constexpr Call::TimeUnit at_millisecond{1, false};
 
 // A string as HTTP will show it: text if it is UTF-8.
 [[nodiscard]] Value string_value(std::string bytes);
+// The other parts of that value.
+struct StringType {
+  std::string_view content_type;
+  ValueForm form;
+};
+[[nodiscard]] StringType type_of_string(std::string_view bytes) noexcept;
 
 // nullopt: it has answered with an error.
 [[nodiscard]] std::optional<int> parse_database(std::string_view argument, Reply& reply);

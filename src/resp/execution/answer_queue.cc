@@ -14,7 +14,7 @@ std::size_t AnswerQueue::room(std::size_t unsent) const noexcept {
 
 void AnswerQueue::hold(Held held) {
   answer_bytes_ += held.run->answers.size();
-  steps_ += held.run->steps.size();
+  steps_ += held.run->command_count();
   held_.push_back(std::move(held));
   if (!event_) event_ = std::make_shared<Event>();
   if (answering_.running() == 0) answering_.spawn(answer_all());
@@ -68,7 +68,7 @@ AnswerQueue::Held AnswerQueue::take_first() noexcept {
   Held first = std::move(held_.front());
   held_.pop_front();
   answer_bytes_ -= first.run->answers.size();
-  steps_ -= first.run->steps.size();
+  steps_ -= first.run->command_count();
   return first;
 }
 

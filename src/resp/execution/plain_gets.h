@@ -22,8 +22,6 @@ class PlainGets {
   [[nodiscard]] std::size_t answer(std::string_view input, MonotonicTime begun, std::string& out);
 
  private:
-  [[nodiscard]] bool suits_session() const noexcept;
-
   Session& session_;
   LoopMetrics& metrics_;
   int rest_left_ = 0;

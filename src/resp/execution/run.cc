@@ -82,7 +82,8 @@ void Run::run(TransactionView& view) {
   const Dropped drops = only_reads ? Dropped::nothing : dropped();
   skip = follows && follows->has_failed() ? Skip::earlier_run_has_failed : Skip::none;
   if (drops == Dropped::writes) skip = Skip::client_has_gone;
-  if (skip != Skip::none) return;
+  wants_overwrites = !overwrites.empty() && skip == Skip::none && notified == 0;
+  if (skip != Skip::none || !overwrites.empty()) return;
   const std::size_t prefetched = only_reads ? 0 : std::min(steps.size(), steps_kept);
   for (std::size_t i = 0; i < prefetched; ++i) steps[i].request.prefetch();
   AnswerTurn answer_turn;
@@ -114,6 +115,12 @@ void Run::run(TransactionView& view) {
     end_unit(view, step, answers_before, drops == Dropped::pops);
     first_key += keys_of(steps_done, end_of_unit(steps_done));
   }
+}
+
+void Run::note_overwritten() {
+  Reply reply(answers, steps.front().dialect);
+  for (std::size_t i = 0; i < overwrites.size(); ++i) reply.ok();
+  steps_done = 1;
 }
 
 Dropped Run::dropped() const noexcept {
@@ -208,7 +215,9 @@ std::size_t Run::keys_of(std::size_t first_step, std::size_t end_step) const noe
   return count;
 }
 
-bool Run::writes() const noexcept { return !only_looks() && std::ranges::any_of(steps, is_write); }
+bool Run::writes() const noexcept {
+  return !overwrites.empty() || (!only_looks() && std::ranges::any_of(steps, is_write));
+}
 
 bool Run::has_several_units() const noexcept {
   int units = 0;
@@ -243,7 +252,7 @@ void Run::refuse(std::string_view error, std::string& out) const {
     if (steps[i].kind == Step::Kind::answered) {
       out.append(steps[i].answer);
     } else {
-      Reply(out, steps[i].dialect).error(error);
+      for (std::size_t count = commands_per_step(); count > 0; --count) Reply(out, steps[i].dialect).error(error);
     }
   }
 }
@@ -251,6 +260,9 @@ void Run::refuse(std::string_view error, std::string& out) const {
 void Run::clear() {
   keys.clear();
   steps.clear();
+  overwrites.clear();
+  if (overwritten_text.capacity() > answers_kept_bytes) free_buffer(overwritten_text);
+  if (overwrites.capacity() > steps_kept) overwrites.shrink_to_fit();
   blocking.reset();
   key_log.reset();
   ticket.reset();

@@ -4,6 +4,7 @@
 // A run may stop early, when it has used up what one client may take at a time. The rest is the next run.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <memory>
@@ -12,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/transaction.h"
+#include "ports/overwrites.h"
 #include "resp/commands/blocking.h"
 #include "resp/commands/call.h"
 #include "resp/commands/command.h"
@@ -49,7 +50,7 @@ struct Step {
   bool tracks_reads = false;  // Its client may cache the answer.
 };
 
-class Run final : public Transaction {
+class Run final : public OverwritingTransaction {
  public:
   Run() noexcept { memory = &meter; }
 
@@ -57,7 +58,8 @@ class Run final : public Transaction {
   std::shared_ptr<CommandMemory> shares;  // The meter uses them, and the store may outlive the connection.
   const Broker* broker = nullptr;
   EventClasses notified = 0;
-  std::vector<Step> steps;
+  std::vector<Step> steps;  // With `overwrites`, its only step stands for all of them.
+  std::string overwritten_text;  // They point into it.
   std::shared_ptr<Blocking> blocking;  // It is set if the only step is a try of a command that may wait.
   std::unique_ptr<KeyLog> key_log;  // It is set while CLIENT TRACKING is on.
   // It takes no more commands: they depend on whether its last EXEC succeeds, or it has enough scripts.
@@ -75,12 +77,16 @@ class Run final : public Transaction {
   std::atomic<Dropped> dropped_for_deadline{Dropped::nothing};
 
   void run(TransactionView& view) override;
+  void note_overwritten() override;
   [[nodiscard]] bool names_its_keys() const noexcept override;
   [[nodiscard]] bool takes_ticket() const noexcept override {
     return steps_done > 0 && held_bytes_max > 0 && answers.size() <= held_bytes_max;
   }
 
   [[nodiscard]] bool writes() const noexcept;
+  // Returns how many commands each step stands for.
+  [[nodiscard]] std::size_t commands_per_step() const noexcept { return std::max<std::size_t>(overwrites.size(), 1); }
+  [[nodiscard]] std::size_t command_count() const noexcept { return steps.size() * commands_per_step(); }
   // Returns true if more than one of its units needs the store.
   [[nodiscard]] bool has_several_units() const noexcept;
   // Where the command, or the EXEC with its commands, ends that begins at this step.

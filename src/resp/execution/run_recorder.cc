@@ -27,8 +27,10 @@ void RunRecorder::record(const Run& done, const Runner::Progress& progress, Mono
   const std::chrono::nanoseconds spent = ended - begun;
   for (const Step& step : done.steps) {
     if (!step.is_counted) continue;
-    metrics_.count(step.command, static_cast<std::uint64_t>(spent.count()));
-    if (progress.failed && step.kind == Step::Kind::command) metrics_.count_failure(step.command);
+    for (std::size_t count = done.commands_per_step(); count > 0; --count) {
+      metrics_.count(step.command, static_cast<std::uint64_t>(spent.count()));
+      if (progress.failed && step.kind == Step::Kind::command) metrics_.count_failure(step.command);
+    }
   }
   if (!progress.failed) {
     metrics_.hits.add(done.lookups.hits);
@@ -51,9 +53,11 @@ void RunRecorder::record_slow(const Run& done, const Runner::Progress& progress,
        .client_name = session_.name});
   const bool also_log = ended >= next_slow_line_;
   if (also_log) next_slow_line_ = ended + slow_line_interval;
+  std::string_view key = done.keys.empty() ? std::string_view() : done.keys.front().key.text();
+  if (!done.overwrites.empty()) key = done.overwrites.front().key;
   slow_requests_->add({.method = blamed->name,
                        .route = "redis",
-                       .prefix = done.keys.empty() ? "" : folder_of_key(done.keys.front().key.text()),
+                       .prefix = folder_of_key(key),
                        .status = progress.failed ? 503 : 200,
                        .begun = begun,
                        .times = {.handled = progress.waited ? ended : MonotonicTime(), .answered = ended}},

@@ -6,6 +6,7 @@
 
 #include "core/text.h"
 #include "io/log.h"
+#include "resp/execution/plain_sets.h"
 #include "resp/execution/run_keys.h"
 #include "resp/introspection/introspection.h"
 #include "resp/pubsub/broker.h"
@@ -116,6 +117,11 @@ Task<Runner::Progress> Runner::advance(std::shared_ptr<Run> run, std::string& ou
     forget_value_sizes();
   for (bool repeats = true; repeats;) {
     const RunDone done = co_await attempt(state);
+    if (done && !state.run->overwrites.empty() && state.run->steps_done == 0) {
+      plan_sets_singly(session_, *state.run);
+      state.wait.restart();
+      continue;
+    }
     const NextAttempt next = next_attempt(result_of(state, done));
     repeats = co_await act_on(next, state, done);
   }

@@ -21,7 +21,8 @@ constexpr std::chrono::microseconds waiting_command_cost{1};
 
 // The runner may divide the run. Each part gets its answers, or its place in the queue, before the next begins.
 Task<void> Submitter::submit(MonotonicTime begun) {
-  const auto commands = static_cast<std::size_t>(std::ranges::count(run_->steps, true, &Step::is_counted));
+  const auto steps = static_cast<std::size_t>(std::ranges::count(run_->steps, true, &Step::is_counted));
+  const std::size_t commands = steps * run_->commands_per_step();
   if (!session_.shares.counts(commands, begun)) {
     const bool has_paid = co_await pay_for(commands);
     if (!has_paid) co_return;
@@ -108,7 +109,7 @@ void Submitter::account_for(const Run& done, MonotonicTime begun, const Runner::
 }
 
 void Submitter::spend_turn(const Run& done, std::chrono::nanoseconds spent, const Runner::Progress& progress) {
-  const auto steps = static_cast<std::int64_t>(done.steps.size());
+  const auto steps = static_cast<std::int64_t>(done.command_count());
   session_.shares.turn().spend(progress.waited ? waiting_run_cost + (steps * waiting_command_cost) : spent);
 }
 

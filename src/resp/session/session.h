@@ -58,6 +58,7 @@ class Session {
   std::shared_ptr<Tracker> tracker;  // It is null while CLIENT TRACKING is off.
   std::shared_ptr<Tracker> tracker_for_others;  // It serves the REDIRECTs that come from other processes.
   Activity activity;
+  int plain_sets_rest = 0;  // This many pipelines take no shortcut for SET (execution/plain_sets.h).
 
   // RESP2 cannot tell messages from answers, so such a connection takes only a few commands.
   [[nodiscard]] bool only_listens() const noexcept { return subscriber && dialect == Dialect::resp2; }
