@@ -6,6 +6,7 @@
     python3 bench/redis.py --slow-disk --only set-8      each sync takes 1.5 ms more
     python3 bench/redis.py --slow-disk --arrivals        what the wait for returning clients costs those that do not
     python3 bench/redis.py --one-client --peers valkey   also beside a Valkey with default settings, which does not sync
+    python3 bench/redis.py --relaxed --peers             with --sync 1s, beside that default Valkey
     python3 bench/redis.py --memory 10000000             memory, GET and a minute of SET with that many keys
     python3 bench/redis.py --costs                       readers, lists, other clients and a restart beside writes
     python3 bench/redis.py --sweep 10                    the sweep and the disk during 10 minutes of expiring keys
@@ -165,9 +166,10 @@ def start_servers(processes: Processes, options: argparse.Namespace) -> list[Red
     if options.sweep:
         return []
     settings = ("--block-cache", SMALL_CACHE) if options.memory else ()
-    ours = redis_servers.start_armazem(processes, options.program, processes.scratch / "armazem", *settings)
+    relaxed = ("--sync", "1s") if options.relaxed else ()
+    ours = redis_servers.start_armazem(processes, options.program, processes.scratch / "armazem", *settings, *relaxed)
     servers = [ours, *(PEERS[name](processes, processes.scratch / name) for name in options.peers)]
-    if options.one_client:
+    if options.one_client or options.relaxed:
         servers.append(redis_servers.start_default_valkey(processes, processes.scratch / "default"))
     if options.before:
         before = redis_servers.start_armazem(processes, options.before, processes.scratch / "before", *settings)
@@ -179,6 +181,8 @@ def method(options: argparse.Namespace) -> str:
     if options.sweep:
         return "One run."
     said = redis_servers.settings_of_peers([] if options.cluster_port else options.peers)
+    if options.relaxed:
+        said += "Armazém has `--sync 1s`, and the default Valkey has no log. "
     if options.slow_disk:
         said += f"{SLOW_DISK_METHOD} "
     return f"{said}Medians of {options.rounds} rounds of about {options.seconds:g} s."
@@ -191,6 +195,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--peers", nargs="*", choices=PEERS, default=list(PEERS))
     parser.add_argument("--before", type=Path, metavar="PROGRAM", help="another build, named by its folder")
     parser.add_argument("--slow-disk", action="store_true")
+    parser.add_argument("--relaxed", action="store_true", help="gives Armazém --sync 1s")
     subject = parser.add_mutually_exclusive_group()
     subject.add_argument("--memory", type=int, metavar="KEYS")
     subject.add_argument("--one-client", action="store_true")
@@ -228,6 +233,7 @@ def main() -> None:
         title, measure = "YCSB", measure_ycsb
     elif options.cluster_port:
         title = "The Redis protocol on a cluster"
+    title += " with one sync a second" * options.relaxed
     title += " on a slow disk" * options.slow_disk
     place = ROOT / "build/bench"  # a real disk; the temporary directory may be in memory
     place.mkdir(parents=True, exist_ok=True)

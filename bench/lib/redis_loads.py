@@ -55,6 +55,7 @@ LOADS = {
     "get": Load("GET", GET),
     "get-16": Load("GET in pipelines of 16", GET, pipeline=16),
     "set-alone": Load("SET from one client", SET, connections=1),
+    "set-large": Load("SET of 64 KiB", ("SET", "large:__rand_int__", "__rand_int__" * 5461), keys=1000),
     "set-8": Load("SET from eight clients", SET, connections=8),
     "hset": Load("HSET of one field in ten", ("HSET", "hash:__rand_int__", "field3", "__rand_int__"), keys=HASHES),
     "hgetall": Load("HGETALL of ten fields", ("HGETALL", "hash:__rand_int__"), keys=HASHES),
