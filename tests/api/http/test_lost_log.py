@@ -40,3 +40,12 @@ def test_an_operator_can_accept_the_loss(start_server, make_client):
     (server.data / "SYNCED").unlink()
     client = make_client(server.restart())
     assert (client.get("earlier").status, client.get("lost").status) == (200, 404)
+
+
+def test_an_unreadable_file_outside_the_log_stays_and_is_named(start_server):
+    server = start_server()
+    server.stop()
+    stray = server.data / "20240101.wal"
+    stray.write_bytes(b"of another program")
+    assert str(stray) in server.restart().log()
+    assert stray.exists()

@@ -45,6 +45,7 @@ Batch batch_of_step(int step) {
   return {{}, {move_number("from", "to"), edit, increment("steps")}};
 }
 
+// NOLINTNEXTLINE(bugprone-random-generator-seed): Each round seeds the generator.
 class CutsAtSyncs : public RocksdbTest, public testing::WithParamInterface<std::chrono::milliseconds> {
  protected:
   struct Cut {
@@ -119,7 +120,7 @@ class CutsAtSyncs : public RocksdbTest, public testing::WithParamInterface<std::
   }
 
   std::mutex mutex_;
-  std::mt19937_64 random_;  // NOLINT(bugprone-random-generator-seed): Each round seeds it.
+  std::mt19937_64 random_;
   std::vector<Cut> cuts_;
   int cut_count_ = 0;
   std::atomic<int> durable_steps_{0};

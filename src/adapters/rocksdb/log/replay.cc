@@ -12,6 +12,7 @@
 #include "adapters/rocksdb/log/edits.h"
 #include "adapters/rocksdb/log_files.h"
 #include "core/text.h"
+#include "io/log.h"
 
 namespace armazem::rocks {
 namespace {
@@ -31,7 +32,12 @@ class LogReplay {
     add_older_files();
     // A file whose head is unreadable may be another program's, or have writes that somebody wants to save.
     for (const auto& [number, head] : heads_) {
-      if (head || size_of(number) == 0) found_.others.push_back(number);
+      if (head || size_of(number) == 0) {
+        found_.others.push_back(number);
+      } else if (replay_ == Replay::for_writing) {
+        log::warn("a file that is named like the log is unreadable; the store neither needs nor deletes it",
+                  {{"file", path_ + "/" + name_of_log(number)}});
+      }
     }
     return std::move(found_);
   }
