@@ -69,7 +69,10 @@ def measure_commands(processes: Processes, servers: list[RedisServer], options: 
         redis_loads.fill(server)
     loads = [LOADS[name] for name in options.only]
     rows = {load.label: compare(processes, servers, load, options.rounds, options.seconds) for load in loads}
-    return f"redis-benchmark with {CONNECTIONS} connections, {KEYS:,} keys and values of 100 bytes.\n\n{table(rows)}"
+    return (
+        f"redis-benchmark with {CONNECTIONS} connections, {KEYS:,} keys and values of 100 bytes. A round has at least "
+        f"{WARM_UP_REQUESTS_PER_CONNECTION} requests for each connection, so slow loads take longer.\n\n{table(rows)}"
+    )
 
 
 def measure_one_client(processes: Processes, servers: list[RedisServer], options: argparse.Namespace) -> str:
