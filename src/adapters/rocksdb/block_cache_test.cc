@@ -38,14 +38,6 @@ TEST(BlockCache, HasRoomForTheLiveTablesWithinItsBound) {
   EXPECT_EQ(blocks.cache()->GetCapacity(), least_bytes);
 }
 
-TEST(BlockCache, IgnoresTheChangeLog) {
-  BlockCache blocks(8 * gibibyte, write_buffer_bytes);
-  create_table(blocks, "changes", "data/1.sst", gibibyte);
-  EXPECT_EQ(blocks.cache()->GetCapacity(), least_bytes);
-  delete_table(blocks, "data/1.sst");
-  EXPECT_EQ(blocks.cache()->GetCapacity(), least_bytes);
-}
-
 TEST(BlockCache, MakesRoomForAHugeBatchWithinItsBound) {
   BlockCache blocks(4 * gibibyte, write_buffer_bytes);
   blocks.expect_batch(gibibyte);

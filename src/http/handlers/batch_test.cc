@@ -87,9 +87,9 @@ class BatchTest : public RequestTest {
 
 class PrefixDeleteTest : public BatchTest {
  protected:
-  json::object step(std::string_view after = "") {
+  json::object step(std::string_view after = "", const std::string& fields = "") {
     Response response;
-    const auto admitted = admit("DELETE", "/store?prefix=k" + std::string(after));
+    const auto admitted = admit("DELETE", "/store?prefix=k" + std::string(after), fields);
     EXPECT_EQ(admitted->slug(), "admitted");
     finish(admitted->request, executor_.run(count_or_delete_keys(services_, admitted->request, response)), response);
     return json::parse(response.body).as_object();
@@ -114,14 +114,22 @@ TEST_F(PrefixDeleteTest, AfterAFailureTheSameStepIsRepeated) {
   given(600);
   store_.fail_next(1, {ErrorCode::unavailable, "away"});
   EXPECT_EQ(step().at("status"), 503);
+  store_.lose_answers(1);
+  EXPECT_EQ(step().at("status"), 504);
+  EXPECT_EQ(step(), (json::object{{"deleted", 600 - 128}})) << "the first page is gone, but was never counted";
+}
+
+TEST_F(PrefixDeleteTest, WithAnIdempotencyKeyAPartOfAPageIsCounted) {
+  given(600);
+  const std::string keyed = "Idempotency-Key: once\r\n";
   GroupCommit small_batches(applier_, threads_, time_, {.batch_mutations_max = 100});
   Writer writer(small_batches, nullptr, clock_, ops_, time_);
   services_.writer = &writer;
   store_.lose_answers(1);
   const std::string begin = encode_list_cursor("k", "k0");
-  const json::object cut = step("&after=" + begin);
+  const json::object cut = step("&after=" + begin, keyed);
   EXPECT_EQ(cut.at("next").as_string(), begin) << "what was deleted is counted";
-  const std::int64_t counted = cut.at("deleted").as_int64() + step("&after=" + begin).at("deleted").as_int64();
+  const std::int64_t counted = cut.at("deleted").as_int64() + step("&after=" + begin, keyed).at("deleted").as_int64();
   EXPECT_GE(counted, 599 - 100);
   EXPECT_LT(counted, 599) << "the answers that were lost";
   EXPECT_EQ(step(), (json::object{{"deleted", 1}}));
