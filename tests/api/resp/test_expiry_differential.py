@@ -81,3 +81,11 @@ def test_a_timer_that_many_clients_renew_has_an_event_for_each_round(
     assert sum(won) > 2
     assert [subscriber.read()[-1] for _ in range(2 * sum(won))] == [b"set", b"expired"] * sum(won)
     assert events(subscriber, connect_redis(either.sending)) == []
+
+
+def test_many_keys_are_written_right_after_their_expiry(either: Sides, connect_redis: Connect, key: str) -> None:
+    """The writer looks up the expiry while it reads the record, and some of these keys have both under one lock."""
+    redis, keys = connect_redis(either.sending), [f"{key}:{number}" for number in range(1000)]
+    redis.pipeline([("SET", one, 7, "PX", 50) for one in keys])
+    until(lambda: redis("EXISTS", *keys) == 0, 20, "the keys expire", every=0.001)
+    assert redis.pipeline([("INCR", one) for one in keys]) == [1] * len(keys)

@@ -43,7 +43,7 @@ RecordTable::~RecordTable() {
 
 // ---- reading
 
-RecordTable::LargeRead::~LargeRead() {
+RecordTable::Reading::~Reading() {
   const MutexLock lock(shard.mutex);
   --entry.readers;
   destroy_if_unused(entry);

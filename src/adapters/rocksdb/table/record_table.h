@@ -56,7 +56,7 @@ class RecordTable {
     bool is_written;  // The writer has made it, so it needs no check.
   };
 
-  // Calls `use(Held)` if it returns `yes`. That may happen under a lock.
+  // Calls `use(Held)` if it returns `yes`. No lock is held meanwhile, so `use` may call the table again.
   template <class Use>
   Found find(KeySpace space, std::string_view key, std::uint64_t position, const Use& use) {
     const Hashed hashed = hash_of(space, key);
@@ -67,13 +67,9 @@ class RecordTable {
     if (entry->position > position) return Found::overtaken;
     if (!entry->was_used) entry->was_used = true;
     const Held held{entry->kind, entry->value(), entry->is_written};
-    if (held.value.size() <= small_value_bytes_max) {
-      use(held);
-      return Found::yes;
-    }
     ++entry->readers;
     lock.unlock();
-    const LargeRead read{shard, *entry};
+    const Reading read{shard, *entry};
     use(held);
     return Found::yes;
   }
@@ -111,7 +107,7 @@ class RecordTable {
 
  private:
   static constexpr unsigned shard_bits = 6;
-  static constexpr std::size_t small_value_bytes_max = std::size_t{16} << 10;
+  static constexpr std::size_t small_value_bytes_max = std::size_t{16} << 10;  // Larger ones stay only while dirty.
 
   struct Hashed {
     std::uint32_t hash;
@@ -124,10 +120,10 @@ class RecordTable {
     std::uint64_t evicted_position GUARDED_BY(mutex) = 0;  // No entry of a later batch has left the shard.
   };
   // Ends the use of an entry without the lock.
-  struct LargeRead {
+  struct Reading {
     Shard& shard;
     TableEntry& entry;
-    ~LargeRead();
+    ~Reading();
   };
   struct DirtyList {
     std::vector<TableEntry*> growing;
