@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -23,7 +24,7 @@ namespace armazem::test {
 class FakeRedis {
  public:
   using Command = std::vector<std::string>;
-  // The bytes to answer with, "" for no answer at all, nullopt for what a node in order would say.
+  // The bytes to answer with, or nullopt for what a node in order would say.
   using Answer = std::function<std::optional<std::string>(const Command&)>;
 
   FakeRedis() : listener_(io::listen_on("127.0.0.1", 0, true).value()) {
@@ -42,9 +43,13 @@ class FakeRedis {
 
   [[nodiscard]] std::string url() const { return "redis://127.0.0.1:" + std::to_string(listener_.port); }
   [[nodiscard]] std::string address() const { return "127.0.0.1:" + std::to_string(listener_.port); }
-  void answer_with(Answer answer) {
+  // A node answers in order, and the client also sends commands in the background. So after a reply that is empty or
+  // incomplete, the connection must fall silent, or the next reply would take its place.
+  enum class Afterwards : std::uint8_t { go_on, fall_silent };
+  void answer_with(Answer answer, Afterwards afterwards = Afterwards::go_on) {
     const std::lock_guard lock(mutex_);
     answer_ = std::move(answer);
+    afterwards_ = afterwards;
   }
   // Every connection there is.
   void hang_up() {
@@ -86,6 +91,7 @@ class FakeRedis {
     // A command has the form of a reply: an array of bulks.
     const std::unique_ptr<redisReader, decltype(&::redisReaderFree)> reader(::redisReaderCreate(), &::redisReaderFree);
     std::array<char, 4096> buffer;
+    bool is_silent = false;
     while (true) {
       const ssize_t got = ::recv(socket, buffer.data(), buffer.size(), 0);
       if (got <= 0) break;
@@ -96,7 +102,8 @@ class FakeRedis {
         const auto& array = *static_cast<const redisReply*>(request);
         Command command;
         for (std::size_t i = 0; i < array.elements; ++i) command.emplace_back(array.element[i]->str, array.element[i]->len);
-        const std::string reply = reply_to(command);
+        if (is_silent) continue;
+        const std::string reply = reply_to(command, is_silent);
         if (::send(socket, reply.data(), reply.size(), MSG_NOSIGNAL) < 0) break;
       }
     }
@@ -105,11 +112,12 @@ class FakeRedis {
     ::close(socket);
   }
 
-  std::string reply_to(const Command& command) {
+  std::string reply_to(const Command& command, bool& falls_silent) {
     const std::lock_guard lock(mutex_);
     seen_.push_back(command);
-    if (answer_) {
-      if (auto said = answer_(command)) return *said;
+    if (const auto said = answer_ ? answer_(command) : std::nullopt) {
+      falls_silent = afterwards_ == Afterwards::fall_silent;
+      return *said;
     }
     if (command[0] == "PING") return "+PONG\r\n";
     if (command[0] == "AUTH") return "+OK\r\n";
@@ -123,6 +131,7 @@ class FakeRedis {
   std::thread acceptor_;
   mutable std::mutex mutex_;
   Answer answer_;               // guarded by mutex_
+  Afterwards afterwards_ = Afterwards::go_on;  // guarded by mutex_
   std::vector<Command> seen_;   // guarded by mutex_
   std::vector<int> sockets_;    // guarded by mutex_
   std::vector<std::thread> threads_;

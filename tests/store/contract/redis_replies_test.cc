@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <array>
+#include <atomic>
 #include <thread>
 #include <vector>
 
@@ -18,6 +19,7 @@ namespace {
 
 using namespace std::chrono_literals;
 using Command = FakeRedis::Command;
+using Afterwards = FakeRedis::Afterwards;
 using Said = std::optional<std::string>;
 
 class RedisReplies : public testing::Test {
@@ -39,20 +41,18 @@ class RedisReplies : public testing::Test {
   }
 
   // A test that waits for the timeout needs a short one. On a busy machine, it may also end the first calls.
-  void open_with_timeout(std::chrono::milliseconds timeout, std::size_t waiting_max = RedisOptions().waiting_max) {
-    open([&](RedisOptions& options) {
-      options.command_timeout = timeout;
-      options.waiting_max = waiting_max;
-    });
+  void open_with_timeout(std::chrono::milliseconds timeout) {
+    open([&](RedisOptions& options) { options.command_timeout = timeout; });
     EXPECT_TRUE(wait_for([&] { return get().has_value(); }, 20s));
   }
 
   // From now on that is the answer to that command.
-  void say(const std::string& name, std::string bytes) {
-    node_.answer_with([name, bytes](const Command& command) -> Said {
+  void say(const std::string& name, std::string bytes, Afterwards afterwards = Afterwards::go_on) {
+    const auto answer = [name, bytes](const Command& command) -> Said {
       if (command[0] != name) return std::nullopt;
       return bytes;
-    });
+    };
+    node_.answer_with(answer, afterwards);
   }
 
   Result<CacheLookup> get(const std::string& name = "k") {
@@ -64,8 +64,8 @@ class RedisReplies : public testing::Test {
     return executor_.run(cache_->write(generation_, writes, soon()));
   }
   // The node's word is not believed, and the caller told to go elsewhere.
-  void expect_unavailable(const std::string& part) {
-    const auto found = get();
+  void expect_unavailable(const std::string& part, const std::string& name = "k") {
+    const auto found = get(name);
     ASSERT_FALSE(found.has_value());
     EXPECT_EQ(found.error().code, ErrorCode::unavailable);
     EXPECT_NE(found.error().message.find(part), std::string::npos) << found.error().message;
@@ -129,22 +129,39 @@ TEST_F(RedisReplies, AReplyThatNobodyAskedForEndsTheConnection) {
 TEST_F(RedisReplies, ALateReplyIsNotTakenForTheNext) {
   open_with_timeout(200ms);
   const double timeouts = metric_value("armazem_redis_failures_total", "timeout");
-  say("GET", "");
-  expect_unavailable("no answer within 200 ms");
-  EXPECT_EQ(metric_value("armazem_redis_failures_total", "timeout"), timeouts + 1);
-  expect_works_again();
+  std::atomic<bool> is_asked = false;
+  std::atomic<bool> may_answer = false;
+  node_.answer_with([&](const Command& command) -> Said {
+    if (command[0] != "GET" || !command[1].ends_with("late")) return std::nullopt;
+    is_asked = true;
+    may_answer.wait(false);
+    return FakeRedis::bulk(entry(1, "late"));
+  });
+  // On a busy machine, a command in the background may time out first. Then the request does not reach the node.
+  const auto node_keeps_the_request = [&] {
+    expect_unavailable("no answer", "late");
+    return is_asked.load();
+  };
+  EXPECT_TRUE(wait_for(node_keeps_the_request, 20s));
+  EXPECT_TRUE(wait_for([&] { return metric_value("armazem_redis_failures_total", "timeout") > timeouts; }, 20s));
+  may_answer = true;
+  may_answer.notify_all();
+  Result<CacheLookup> next;
+  EXPECT_TRUE(wait_for([&] { return (next = get()).has_value(); }, 20s));
+  EXPECT_FALSE(next && next->record);
+  node_.answer_with(nullptr);
 }
 
 // Large replies in one line: the last request is older than the timeout, but the connection is in order.
 TEST_F(RedisReplies, ASlowNodeThatGoesOnAnsweringKeepsItsConnection) {
-  open_with_timeout(1s);
+  open_with_timeout(5s);  // Only a pause of this machine that is nearly as long would look like a silent node.
   const double connects = metric_value("armazem_redis_connects_total", "connected");
-  node_.answer_with([](const Command&) -> Said {
-    std::this_thread::sleep_for(150ms);  // the slow node; the test itself waits for answers
+  node_.answer_with([](const Command& command) -> Said {
+    if (command[0] == "GET") std::this_thread::sleep_for(300ms);  // the slow node; the test itself waits for answers
     return std::nullopt;
   });
   std::vector<std::jthread> clients;
-  for (int i = 0; i < 10; ++i) {
+  for (int i = 0; i < 20; ++i) {
     clients.emplace_back([&] {
       TestExecutor executor;
       const Key wanted = key("k");
@@ -221,9 +238,10 @@ TEST_F(RedisReplies, ANodeThatRefusesIsLeftAloneAndAskedAgainInTheBackground) {
     });
     const int before = node_.count("GET");
     for (int i = 0; i < 50; ++i) expect_unavailable(word);
-    // A probe that is refused on a slow machine counts, too.
+    // A ping that is refused on a slow machine counts, too: as an opening, or as one of the failures in a row.
     EXPECT_GE(metric_value("armazem_redis_breaker_openings_total"), openings + 1) << word;
-    EXPECT_EQ(node_.count("GET"), before + redis::breaker_failures_max) << "no request is used to probe";
+    EXPECT_GT(node_.count("GET"), before);
+    EXPECT_LE(node_.count("GET"), before + redis::breaker_failures_max) << "no request is used to probe";
     const int pings = node_.count("PING");
     EXPECT_TRUE(wait_for([&] { return node_.count("PING") > pings; }, 20s));
     EXPECT_FALSE(get().has_value());
@@ -240,17 +258,17 @@ TEST_F(RedisReplies, WhenTheMemoryIsFullTheOldEntryGoes) {
   EXPECT_EQ(node_.count("DEL"), 1);
 }
 
-TEST_F(RedisReplies, RepliesMayComeByteByByte) {
+TEST_F(RedisReplies, HalfAReplyIsNoAnswer) {
   open_with_timeout(200ms);
-  // A node that hangs up behind half a reply, too.
-  say("GET", FakeRedis::bulk(entry(1, "value")).substr(0, 20));
-  EXPECT_FALSE(get().has_value());
+  say("GET", FakeRedis::bulk(entry(1, "value")).substr(0, 20), Afterwards::fall_silent);
+  expect_unavailable("no answer");
   expect_works_again();
 }
 
 TEST_F(RedisReplies, RequestsBeyondTheBoundAreRefusedAtOnce) {
-  open_with_timeout(200ms, 4);
-  say("GET", "");
+  open([](RedisOptions& options) { options.waiting_max = 4; });
+  expect_works_again();
+  say("GET", "", Afterwards::fall_silent);
   int overloaded = 0;
   int unavailable = 0;
   const Key wanted = key("k");
@@ -258,6 +276,7 @@ TEST_F(RedisReplies, RequestsBeyondTheBoundAreRefusedAtOnce) {
     const auto found = co_await cache_->get(generation_, wanted, OnMiss::take_token, soon());
     overloaded += !found && found.error().code == ErrorCode::overloaded ? 1 : 0;
     unavailable += !found && found.error().code == ErrorCode::unavailable ? 1 : 0;
+    if (overloaded == 6 && unavailable == 0) node_.hang_up();  // That ends those that wait.
   };
   const auto root = [&]() -> Task<void> {
     TaskScope scope(loops_[0]);
