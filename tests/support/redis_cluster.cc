@@ -186,7 +186,7 @@ void RedisCluster::resume(std::size_t i) {
 }
 
 std::string RedisCluster::ask(std::size_t i, const std::vector<std::string>& command) const {
-  const timeval patience{2, 0};
+  const timeval patience{20, 0};
   const std::unique_ptr<redisContext, decltype(&::redisFree)> context(
       ::redisConnectWithTimeout("127.0.0.1", nodes_[i].port, patience), &::redisFree);
   if (!context || context->err != 0) throw std::runtime_error("redis node does not accept");

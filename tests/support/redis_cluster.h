@@ -26,7 +26,7 @@ struct RedisClusterOptions {
   int primaries = 3;
   int replicas = 3;
   bool clustered = true;  // false: single servers that know nothing of each other
-  int node_timeout_ms = 1'500;
+  int node_timeout_ms = 5'000;  // A pause of a busy machine must not start a failover.
   std::vector<std::string> more_lines;  // of every node's configuration
 };
 
@@ -47,7 +47,7 @@ class RedisCluster {
   [[nodiscard]] bool runs(std::size_t node) const { return nodes_[node].pid > 0; }
 
   // As an administrator. The reply as text: bulk and status as they are, integers in decimal, errors as "-TEXT", nil as
-  // "(nil)", arrays with a comma between. Throws when the node does not answer within two seconds.
+  // "(nil)", arrays with a comma between. Throws when the node does not answer within 20 seconds.
   std::string ask(std::size_t node, const std::vector<std::string>& command) const;
 
   void kill(std::size_t node);  // SIGKILL

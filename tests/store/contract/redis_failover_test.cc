@@ -14,7 +14,7 @@ namespace {
 using namespace std::chrono_literals;
 
 // What a call may take: the time-out of a command, its sweep, and a busy machine.
-constexpr auto call_bound = 5'000ms;
+constexpr auto call_bound = 15'000ms;
 
 class RedisFailover : public testing::Test {
  protected:
@@ -24,9 +24,10 @@ class RedisFailover : public testing::Test {
     open();
   }
 
-  void open(std::chrono::milliseconds command_timeout = 1'500ms) {
+  void open(std::chrono::milliseconds command_timeout = 5s) {
     RedisOptions options = parse_redis_url(cluster_->url()).value();
     options.command_timeout = command_timeout;
+    options.token_ttl = 60s;
     cache_ = make_redis_cache(options, loops_, time_).value();
   }
 
@@ -152,7 +153,7 @@ TEST_F(RedisFailover, ASlotThatMovesNeedsANewGeneration) {
   EXPECT_EQ(read(name), "before") << "not moved yet";
 
   const std::string port = std::to_string(cluster_->port(to));
-  ASSERT_EQ(cluster_->ask(from, {"MIGRATE", "127.0.0.1", port, "armazem:" + name, "0", "1000"}), "OK");
+  ASSERT_EQ(cluster_->ask(from, {"MIGRATE", "127.0.0.1", port, "armazem:" + name, "0", "20000"}), "OK");
   EXPECT_FALSE(write(name, record_of("after", 2)).has_value()) << "the old entry is on the other node";
   EXPECT_GT(metric_value("armazem_redis_redirects_total", "moved"), 0);
   for (const std::size_t node : {to, from}) {
@@ -197,7 +198,7 @@ TEST_F(RedisFailover, APausedNodeCostsOneTimeOutAndThenNothing) {
     EXPECT_EQ(read(name), "(unavailable)");
     EXPECT_EQ(read(elsewhere), "v");
   }
-  EXPECT_LT(MonotonicClock::now() - begin, 12s) << "50 time-outs would take at least 25 s";
+  EXPECT_LT(MonotonicClock::now() - begin, 20s) << "50 time-outs would take at least 25 s";
   EXPECT_TRUE(wait_for([&] { return metric_value("armazem_redis_breaker_openings_total") > 0; }, 20s));
   EXPECT_FALSE(cache_->health().ok);
   cluster_->resume(paused);

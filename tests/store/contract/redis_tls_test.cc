@@ -32,6 +32,7 @@ class RedisTls : public testing::Test {
     options.ca_file = dir_.sub(trusted + ".crt");
     options.command_timeout = 10s;
     options.connect_timeout = 10s;
+    options.token_ttl = 60s;
     cache_ = make_redis_cache(options, loops_, time_).value();
   }
   void expect_refused(const std::string& why) {
