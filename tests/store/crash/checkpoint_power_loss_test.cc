@@ -64,12 +64,12 @@ class CutsAtSyncs : public RocksdbTest, public testing::WithParamInterface<std::
   std::unique_ptr<RocksdbStore> open_quietly(const std::string& path) {
     return open(small_options(path, std::make_shared<UnreliableFileSystem>(path)));
   }
-  // Each sync makes a cut with this chance.
+  // Each sync makes a cut with this chance, and the first one after `must_cut_` is set.
   std::unique_ptr<RocksdbStore> open_with_cuts(const std::string& path, unsigned one_in) {
     const auto files = std::make_shared<UnreliableFileSystem>(path);
     files->before_each_sync([this, one_in, &files = *files] {
       const std::lock_guard lock(mutex_);
-      if (random_() % one_in != 0) return;
+      if (!must_cut_.exchange(false) && random_() % one_in != 0) return;
       cuts_.push_back({dir_.sub("cut " + std::to_string(++cut_count_)), durable_steps_});
       files.copy_as_after_power_loss(cuts_.back().path, random_);
     });
@@ -112,6 +112,7 @@ class CutsAtSyncs : public RocksdbTest, public testing::WithParamInterface<std::
       const bool is_archived = step % 20 == 0 && store->archive_source().read({}).has_value();
       if (is_archived || GetParam().count() == 0) durable_steps_ = step + 1;
     }
+    must_cut_ = true;  // The stop syncs. Chance alone leaves about one life in a thousand without a cut.
   }
 
   static std::uint64_t seed_count(std::uint64_t usual) {
@@ -124,6 +125,7 @@ class CutsAtSyncs : public RocksdbTest, public testing::WithParamInterface<std::
   std::vector<Cut> cuts_;
   int cut_count_ = 0;
   std::atomic<int> durable_steps_{0};
+  std::atomic<bool> must_cut_{false};
 };
 
 TEST_P(CutsAtSyncs, LeaveWholeBatchesAndAllThatWereDurable) {
