@@ -13,6 +13,13 @@ def build(folder):
     subprocess.run(["npm", "run", "build"], cwd=folder, check=True)
 
 
+def copy(folder, target):
+    """Returns a copy of a package, with its tools. A build rewrites `dist`, so tests that run side by side need their own."""
+    shutil.copytree(folder, target, ignore=shutil.ignore_patterns("node_modules", "dist"))
+    (target / "node_modules").symlink_to(install(folder))
+    return target
+
+
 def install(folder):
     """The path of node_modules in `folder`, installed again only when the lock file has changed."""
     lock = hashlib.sha256((folder / "package-lock.json").read_bytes()).hexdigest()

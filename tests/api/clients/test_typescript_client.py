@@ -37,7 +37,7 @@ def tsc():
 def project(tsc, tmp_path_factory):
     """A new folder with the package installed, and nothing else."""
     folder = tmp_path_factory.mktemp("project")
-    run("npm", "pack", "--pack-destination", folder)
+    run("npm", "pack", "--pack-destination", folder, cwd=npm.copy(LIBRARY, tmp_path_factory.mktemp("source") / "library"))
     package, = folder.glob("armazem-*.tgz")
     (folder / "package.json").write_text('{"type": "module"}')
     run("npm", "install", "--offline", "--no-audit", "--no-fund", package, cwd=folder)

@@ -1,14 +1,15 @@
-// The TypeScript library in a browser, on a page of the server's own origin.
+// The TypeScript library in a browser, on a page of the server's own origin. The last argument is its built folder.
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { base, visit } from './browser.mjs';
 
-const library = new URL('../../../clients/typescript/dist/', import.meta.url);
+const library = process.argv[4];
 
 await visit('/', {}, async (page) => {
   await page.route(`${base}/library/*.js`, async (route) => {
     const name = new URL(route.request().url()).pathname.split('/').pop();
-    await route.fulfill({ contentType: 'text/javascript', body: await readFile(new URL(name, library)) });
+    await route.fulfill({ contentType: 'text/javascript', body: await readFile(join(library, name)) });
   });
   const seen = await page.evaluate(async () => {
     const { Store } = await import('/library/store.js');

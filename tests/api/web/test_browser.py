@@ -28,10 +28,11 @@ def test_the_watching_page_of_the_examples(start_server, run_node, screenshots):
     assert code == 0, printed
 
 
-def test_the_typescript_library(start_server, run_node, screenshots):
-    npm.build(ROOT / "clients/typescript")
+def test_the_typescript_library(start_server, run_node, screenshots, tmp_path):
+    library = npm.copy(ROOT / "clients/typescript", tmp_path / "library")
+    npm.build(library)
     host, port = start_server().address
-    code, printed = run_node("client_library.mjs", f"http://{host}:{port}", screenshots)
+    code, printed = run_node("client_library.mjs", f"http://{host}:{port}", screenshots, library / "dist")
     assert code == 0, printed
 
 
