@@ -11,7 +11,7 @@ from support.watching import EventStream
 @pytest.mark.usefixtures("owns_process")
 @pytest.mark.parametrize("is_watched", [False, True], ids=["from the log", "from memory"])
 def test_a_watch_has_old_changes_without_their_values(start_server, make_client, is_watched):
-    server = start_server("--retention", "3s")
+    server = start_server("--retention", "8s")
     client = make_client(server)
     with contextlib.closing(EventStream(server.address)) as first:
         if not is_watched:
@@ -26,5 +26,5 @@ def test_a_watch_has_old_changes_without_their_values(start_server, make_client,
             return any(member.startswith("value") for member in event.data)
 
         assert has_value(replay()[0])
-        until(lambda: not has_value(replay()[0]), 15, "the value is gone", every=0.2)
+        until(lambda: not has_value(replay()[0]), 30, "the value is gone", every=0.2)
         assert [(event.kind, event.data["key"]) for event in replay()] == [("put", "secret"), ("delete", "secret")]

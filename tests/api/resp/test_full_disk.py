@@ -25,6 +25,8 @@ JOB = b"j" * 1000
 TAKE_DUE = "local job = redis.call('ZRANGE', KEYS[1], 0, 0)[1]; redis.call('ZREM', KEYS[1], job); return job"
 TAKE_BY_TRIM = "local all = redis.call('LRANGE', KEYS[1], 0, 0); redis.call('LTRIM', KEYS[1], 1, -1); return all[1]"
 TAKINGS = [("RPOP", "jobs"), ("EVAL", TAKE_DUE, 1, "schedule"), ("EVAL", TAKE_BY_TRIM, 1, "jobs")]
+# A paused pop waits this long. It is also the time of every other command, so it must outlast a stall of the machine.
+BRIEF_PAUSES = store_timeouts("5s")
 
 
 def is_refused(answer):
@@ -402,7 +404,7 @@ def test_so_does_a_large_one_whose_worker_keeps_copies_of_its_jobs(serve, disk, 
 
 
 def test_with_no_room_a_pop_says_so_and_keys_can_be_deleted(serve, disk, connect_redis):
-    server = serve(*store_timeouts("1s"), free=None)
+    server = serve(*BRIEF_PAUSES, free=None)
     stop_without_old_logs(server, disk)  # Now nothing is unflushed.
     leave_free(disk, 9 * MiB + MiB // 2)
     redis = connect_redis(server.start())
@@ -430,14 +432,15 @@ def test_a_job_returns_if_its_worker_briefly_had_no_room_to_note_it(serve, disk,
 
 @pytest.mark.parametrize("is_at_once", [False, True], ids=["in turn", "at once"])
 def test_pops_leave_room_for_all_jobs_that_are_out(serve, disk, connect_redis, is_at_once):
-    server = serve(*store_timeouts("1s"), free=None, jobs=[os.urandom(MiB) for _ in range(30)])
+    server = serve(*BRIEF_PAUSES, free=None, jobs=[os.urandom(MiB) for _ in range(30)])
     stop_without_old_logs(server, disk)
     leave_free(disk, 32 * MiB)
     server.start()
     workers = [connect_redis(server) for _ in range(12)]
-    with ThreadPoolExecutor(len(workers) if is_at_once else 1) as pool:
-        answers = list(pool.map(lambda worker: worker("BRPOP", "jobs", 0.1), workers))
-    jobs = [answer[1] for answer in answers if not is_refused(answer)]
+    with ThreadPoolExecutor(len(workers)) as pool:
+        answers = (pool.map if is_at_once else map)(lambda worker: worker("BRPOP", "jobs", 0.1), workers)
+        taken = (filter if is_at_once else itertools.takewhile)(lambda answer: not is_refused(answer), answers)
+        jobs = [job for _, job in taken]
     assert len(jobs) > 1
     returned = [connect_redis(server)("HSET", "running", number, job) for number, job in enumerate(jobs)]
     assert returned == [1] * len(jobs)
