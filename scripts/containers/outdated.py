@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 import shlex
 import tempfile
+from dataclasses import replace
 from pathlib import Path
 
 from cluster import configuration, redundancy
@@ -34,21 +35,30 @@ NOT_COMPARED = ("peers", "roles.sql", "user")
 class Draft(Deployment):
     """It has the choices and the passwords of a deployment, but its files go to another folder."""
 
-    def __init__(self, deployment: Deployment, folder: Path) -> None:
+    def __init__(self, deployment: Deployment, folder: Path, change: PasswordChange | None) -> None:
         super().__init__(folder, deployment.choices)
-        self.deployment = deployment
+        self.deployment, self.change = deployment, change
 
     def stored_secret(self, name: str) -> str:
         return str(self.deployment.stored_secret(name))
 
     def password_change(self) -> PasswordChange | None:
-        return self.deployment.password_change()
+        return self.change
 
 
 def of_files(deployment: Deployment) -> Differences:
-    """Compares the files on disk, for each service."""
+    """Compares the files on disk, for each service. An unfinished step of a password change needs no stop of a server."""
+    change = deployment.password_change()
+    files = compared_files(deployment, change)
+    if change is None or change.step == change.completed:
+        return files
+    before = compared_files(deployment, replace(change, step=change.completed))
+    return {name: [file for file in what if name in PROCESSES or file in before[name]] for name, what in files.items()}
+
+
+def compared_files(deployment: Deployment, change: PasswordChange | None) -> Differences:
     with tempfile.TemporaryDirectory() as folder:
-        draft = Draft(deployment, Path(folder))
+        draft = Draft(deployment, Path(folder), change)
         render.render(draft)
 
         def wanted(service: str) -> dict[Path, str]:

@@ -3,6 +3,7 @@
 import json
 import shutil
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -12,6 +13,7 @@ from cluster import Cluster, status, templates
 from cluster.component import ComponentFailed
 from cluster.guard.settings import RECORD
 from cluster.guard.settings import outdated as outdated_settings
+from cluster.password_change import ACCEPTING, AS_TWINS, OF_PROCESSES, OF_SERVERS, RENEWED, PasswordChange
 from cluster.redundancy import Risk
 from containers import outdated, render
 from containers.layout import STORES, Choices, Deployment
@@ -125,3 +127,17 @@ def test_a_container_is_outdated_until_it_has_started_again(
         assert "degraded: configuration: it is outdated in haproxy (haproxy.cfg). Run ./start.sh" in verdict()
     containers["haproxy"]["started"] = "Tuesday"
     assert verdict() == ""
+
+
+@pytest.mark.parametrize("step", [ACCEPTING, AS_TWINS, RENEWED])
+def test_an_interrupted_change_of_the_passwords_needs_no_stop(tmp_path: Path, deploy: Path, step: int) -> None:
+    """The step was recorded, but its files were not written yet."""
+    deployment = Deployment(tmp_path / "data", Choices(net="10.0.0", store="patroni"))
+    old = {name: deployment.secret(name) for name in (*OF_PROCESSES, *OF_SERVERS)}
+    change = PasswordChange(old, {name: secret[::-1] for name, secret in old.items()}, step - 1, step - 1)
+    deployment.record(change)
+    render.render(deployment)
+    deployment.record(replace(change, step=step))
+    append(deploy / "haproxy/haproxy.cfg.in", "  timeout http-keep-alive 7s")
+    differing = {name for name, files in outdated.of_files(deployment).items() if files}
+    assert differing == {"haproxy", *(outdated.PROCESSES if step >= AS_TWINS else ())}
