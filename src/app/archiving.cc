@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <future>
+#include <limits>
 #include <system_error>
 #include <utility>
 
@@ -154,10 +155,7 @@ Result<void> prepare_for_archive(const Settings& settings, const TimeSource& tim
 Result<std::unique_ptr<archive::SecondCopy>> start_archiver(const Settings& settings, ArchiveSource& source,
                                                             const TimeSource& time) {
   const std::string& path = settings.rocksdb.path;
-  if (settings.archive_url.empty()) {
-    source.release(std::nullopt);  // An earlier run with an archive may have kept logs.
-    if (!has_outbox(path)) return nullptr;
-  }
+  if (settings.archive_url.empty() && !has_outbox(path)) return nullptr;
   auto files = open_outbox(path);
   if (!files) return fail(std::move(files.error()));
   auto outbox = std::make_unique<archive::Outbox>(**files);
@@ -171,7 +169,8 @@ Result<std::unique_ptr<archive::SecondCopy>> start_archiver(const Settings& sett
   }
   if (!opened && !has_outbox_flag(path, replaced_flag)) {
     log::error("the archive does not work, so new writes have no second copy", {{"reason", opened.error().message}});
-    source.release(std::nullopt);  // If the outbox can be read again, the missing logs show the gap.
+    // It releases all that will ever be written. If the outbox can be read again, the missing logs show the gap.
+    source.release(std::numeric_limits<std::uint64_t>::max());
     set_outbox_flag(path, unsent_flag, true);
     return std::make_unique<OmittedArchive>(opened.error().message);
   }

@@ -126,6 +126,12 @@ Database::ReadAccess Database::read() noexcept {
   return access;
 }
 
+void Database::release_log(std::uint64_t position) {
+  released_ = position;
+  if (!engine_ || !options_.keeps_logs) return;
+  engine_->log ? engine_->log->release(position) : engine_->history->set_released(position);
+}
+
 // ---- writes
 
 void Database::wait_for_flush() {
@@ -241,6 +247,7 @@ void Database::reopen(std::uint64_t needed_bytes) {
   } else {
     open_for_reads(takes_writes.error());
   }
+  release_log(released_);
   shut_ = false;
   shut_.notify_all();
   if (takes_writes) log::info("the database is open again", {{"after", cause.message}});

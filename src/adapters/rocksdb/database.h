@@ -60,6 +60,8 @@ class Database final : public WriteSpace {
   [[nodiscard]] const DiskSpace& disk() const noexcept override { return disk_; }
   [[nodiscard]] const RocksdbOptions& options() const noexcept { return options_; }
   [[nodiscard]] MonotonicTime last_lack_of_room(std::uint64_t bytes) const noexcept;
+  // The archive needs the log only after this position, also when the database has been opened again. Call it with access.
+  void release_log(std::uint64_t position);
 
   // ---- the committer
 
@@ -107,6 +109,7 @@ class Database final : public WriteSpace {
   int recoveries_tried_ = 0;  // since the last that succeeded
   std::atomic<MonotonicTime> next_recovery_{MonotonicTime()};
 
+  std::atomic<std::uint64_t> released_{0};
   DiskSpace disk_{options_, time_};
   // The time of the last refusal, by the bit width of the room that was left.
   std::array<std::atomic<MonotonicTime>, 65> refusals_{};

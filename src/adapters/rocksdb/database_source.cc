@@ -168,7 +168,8 @@ bool DatabaseSource::holds_space() const {
 void DatabaseSource::release(std::optional<std::uint64_t> position) {
   const Database::ReadAccess access = database_.read();
   const Engine* const engine = database_.engine();
-  if (engine != nullptr && engine->log) engine->log->release(position.value_or(engine->write_back->now().position));
+  if (!position && engine != nullptr) position = engine->write_back->now().position;
+  if (position) database_.release_log(*position);
 }
 
 }  // namespace armazem::rocks
