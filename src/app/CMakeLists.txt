@@ -1,6 +1,6 @@
 armazem_layer(app
   SOURCES archive_checks.cc archiving.cc outbox_folder.cc restore_command.cc restore_point.cc restoring.cc
-          ../cli/server_commands.cc budgets.cc command_line.cc credentials.cc doctor.cc doctor_report.cc drivers.cc
+          ../cli/server_commands.cc budgets.cc command_line.cc credentials.cc data_limit.cc doctor.cc doctor_report.cc drivers.cc
           environment.cc housekeeping.cc node.cc program.cc settings.cc clock_check.cc ticker.cc tiers.cc worker_node.cc
           allocator.cc cgroup_limits.cc process_files.cc
           failover_checks.cc length_metrics.cc machine_sizes.cc redundancy.cc redundancy_watch.cc

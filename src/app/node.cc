@@ -252,6 +252,7 @@ struct ServerNode {
 
   resp::IntrospectionOptions introspection_options() {
     resp::IntrospectionOptions options{connections.places.max(), settings.slow_log, settings.store == StoreKind::sql};
+    options.ledger = tiers.ledger;
     options.syncs_each_write = settings.rocksdb.syncs_each_write();
     if (settings.store == StoreKind::rocksdb) {
       options.accepts_writes = [] { return metric_value("armazem_store_healthy") > 0; };

@@ -14,7 +14,6 @@
 #include "app/process_files.h"
 #include "app/redis_server_settings.h"
 #include "app/tiers.h"
-#include "core/metrics.h"
 #include "drop_in/data_folder.h"
 #include "io/log.h"
 
@@ -60,14 +59,6 @@ Result<io::File> prepare_redis_folder(const Settings& settings) {
   return drop_in::prepare_store(options);
 }
 
-void warn_about_size(std::uint64_t bytes_max, MonotonicTime& next_warning) {
-  if (bytes_max == 0 || MonotonicClock::now() < next_warning) return;
-  const auto bytes = static_cast<std::uint64_t>(metric_value("armazem_store_live_data_bytes"));
-  if (bytes <= bytes_max) return;
-  log::warn("the data exceeds maxmemory, but nothing is evicted", {{"bytes", bytes}, {"maxmemory", bytes_max}});
-  next_warning = MonotonicClock::now() + std::chrono::hours(1);
-}
-
 }  // namespace
 
 Result<void> serve_as_redis(const Settings& settings, const WaitForEnd& wait_for_end) {
@@ -81,7 +72,6 @@ Result<void> serve_as_redis(const Settings& settings, const WaitForEnd& wait_for
   const Result<io::File> lock = prepare_redis_folder(settings);
   if (!lock) return fail(lock.error());
   const PidFile pid_file(redis.pid_file);
-  MonotonicTime next_warning;
   Settings fitted = settings;
   fit_reserve_to_volume(fitted);
   return serve(fitted, [&](const auto& look_after) {
@@ -89,7 +79,6 @@ Result<void> serve_as_redis(const Settings& settings, const WaitForEnd& wait_for
     return wait_for_end([&](bool force) {
       std::ignore = log_to_file(redis.log_file);  // If the new file cannot be opened yet, the old one gets the lines.
       look_after(force);
-      warn_about_size(redis.memory_bytes_max, next_warning);
     });
   });
 }

@@ -111,6 +111,13 @@ Result<void> put_archive(Settings& settings, std::string_view value) {
   return parsed ? Result<void>() : fail(parsed.error());
 }
 
+Result<void> put_eviction_policy(Settings& settings, std::string_view value) {
+  const std::optional<EvictionPolicy> policy = eviction_policy_named(value);
+  if (!policy) return wrong(value, "is not one of: " + std::string(eviction_policy_names));
+  settings.data_limit.policy = *policy;
+  return {};
+}
+
 // The lag of a healthy archive must stay below the minute at which it is reported.
 Result<void> put_archive_every(Settings& settings, std::string_view value) {
   Result<void> done = put_timeout(settings.archive.every, value);
@@ -372,6 +379,14 @@ constexpr Setting table[] = {
      PUT { return put_store_memory(s.block_cache_bytes, v, 8 * MiB); },
      "Memory for the store's data, index and filter blocks, including write buffers. auto: an eighth of the memory of "
      "the machine or container, but 256MiB from 1 to 2 GiB, and up to a quarter below that."},
+    {"maxmemory", "0", "size", for_serve, PUT { return put(s.data_limit.bytes_max, parse_size(v)); },
+     "With a policy that evicts, the most that all keys and values may take. It may be far above the memory. With "
+     "`noeviction`, it bounds only the store's caches. 0: no limit."},
+    {"maxmemory-policy", "noeviction", "choice", for_serve, put_eviction_policy,
+     "Which keys the embedded store evicts at --maxmemory: `allkeys-lru`, `allkeys-lfu`, `allkeys-random`, or only those "
+     "with an expiry: `volatile-lru`, `volatile-lfu`, `volatile-random`, `volatile-ttl`."},
+    {"evict-existing", "false", "flag", for_serve, PUT { return put_flag(s.evicts_existing, v); },
+     "Allows the first start with a policy that evicts, although the stored data exceeds --maxmemory."},
     {"sync", "always", "choice", for_serve,
      PUT {
        using std::chrono::milliseconds;

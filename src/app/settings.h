@@ -72,6 +72,8 @@ struct Settings {
   ChangeHubOptions changes;
   WorkerOptions worker;
   RocksdbOptions rocksdb;
+  DataLimit data_limit;
+  bool evicts_existing = false;
   archive::Options archive;
   std::string archive_url;  // It is s3://… or a directory. If it is empty, there is no archive.
   std::string archive_credentials;

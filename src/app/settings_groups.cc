@@ -19,7 +19,7 @@ constexpr auto setting_groups = std::to_array<SettingGroup>({
     {"Access", "keys without-keys redis-password-file hosts cors-origins tls-certificate tls-key trusted-proxies"},
     {"Limits of clients", "rate-per-address rate-per-key bad-keys-per-minute max-connections connections-per-address"},
     {"Data and archive", "data sync archive archive-credentials archive-every archive-keep restore-if-empty"},
-    {"Sizes", "threads value-max block-cache memory-budget store-reserve"},
+    {"Sizes", "threads value-max block-cache memory-budget store-reserve maxmemory maxmemory-policy"},
     {"Times", "store-timeout idle-timeout retention clock-trusted-after drain grace"},
     {"Redis commands", "redis-allow-flush redis-pop-at-most-once redis-store-timeout script-time"},
     {"Log and metrics", "log-level log-format slow-log length-metrics"},

@@ -133,6 +133,10 @@ Result<void> check_server_settings(const Settings& settings) {
   if (!settings.rocksdb.syncs_each_write() && settings.store != StoreKind::rocksdb) {
     return fail(ErrorCode::invalid_argument, "--sync 1s is only for the embedded store; leave it out");
   }
+  if (settings.data_limit != DataLimit() && settings.store != StoreKind::rocksdb) {
+    return fail(ErrorCode::invalid_argument,
+                "--maxmemory and --maxmemory-policy are only for the embedded store; leave them out");
+  }
   if (settings.restores_if_empty && settings.archive_url.empty()) {
     return fail(ErrorCode::invalid_argument, "--restore-if-empty needs --archive");
   }

@@ -18,6 +18,7 @@
 #include "adapters/rocksdb/rocksdb_store.h"
 #include "adapters/rocksdb/sorted_database.h"
 #include "app/archiving.h"
+#include "app/data_limit.h"
 #include "app/drivers.h"
 #include "io/log.h"
 
@@ -50,7 +51,8 @@ std::string variable_or_empty(const char* name) {
   return value == nullptr ? "" : value;
 }
 
-Result<Tiers> open_rocksdb(const Settings& settings, const TimeSource& time) {
+Result<Tiers> open_rocksdb(const Settings& settings, Runtime& runtime) {
+  const TimeSource& time = runtime.time;
   if (auto prepared = prepare_for_archive(settings, time); !prepared) {
     return fail(std::move(prepared.error()).with_context("--archive"));
   }
@@ -58,11 +60,13 @@ Result<Tiers> open_rocksdb(const Settings& settings, const TimeSource& time) {
   options.records_start = true;
   Result<std::unique_ptr<RocksdbStore>> store = RocksdbStore::open(options, time);
   if (!store) return fail(std::move(store.error()));
+  if (auto limited = begin_data_limit(settings, **store, runtime.loops[0]); !limited) return fail(limited.error());
   auto archiver = start_archiver(settings, (*store)->archive_source(), time);
   if (!archiver) return fail(std::move(archiver.error()).with_context("--archive"));
   RocksdbStore& opened = **store;
   Tiers tiers = tiers_of(std::move(*store), opened.write_executor());
   tiers.kept_free_bytes = [&opened] { return opened.kept_free_bytes(); };
+  tiers.ledger = &opened;
   tiers.archiver = std::move(*archiver);
   return tiers;
 }
@@ -70,7 +74,7 @@ Result<Tiers> open_rocksdb(const Settings& settings, const TimeSource& time) {
 Result<Tiers> open_store(const Settings& settings, Runtime& runtime) {
   Result<Tiers> tiers = settings.store == StoreKind::sql ? open_sql(settings, runtime.loops)
                         : settings.store == StoreKind::rocksdb
-                            ? open_rocksdb(settings, runtime.time)
+                            ? open_rocksdb(settings, runtime)
                             : tiers_of(std::make_unique<MemoryStore>(runtime.time), runtime.loops[0]);
   if (!tiers || settings.cache_url.empty()) return tiers;
   Result<RedisOptions> options = parse_redis_url(settings.cache_url);

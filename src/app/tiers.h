@@ -72,7 +72,8 @@ struct Tiers {
   ChangeLog* changes = nullptr;  // of the store
   Feed* feed = nullptr;  // It belongs to the store, too.
   Executor* write_executor = nullptr;  // where group commit runs best
-  std::function<std::uint64_t()> kept_free_bytes;  // Only the embedded store has it.
+  std::function<std::uint64_t()> kept_free_bytes;  // Only the embedded store has these two.
+  KeyLedger* ledger = nullptr;
   std::unique_ptr<archive::SecondCopy> archiver;  // It is null if the data directory has no archive.
   std::unique_ptr<Cache> cache;  // may be null
   std::unique_ptr<QueuePublisher> publisher;  // may be null

@@ -254,17 +254,23 @@ void read_value_limit(GivenDirectives& given, RedisOptions& options) {
   options.settings["value-max"] = std::to_string(bytes);
 }
 
+void read_data_limit(GivenDirectives& given, RedisOptions& options) {
+  for (const char* const name : {"maxmemory", "maxmemory-policy"}) {
+    const std::optional<std::string> text = given.text(name);
+    if (!text) continue;
+    const Result<std::string> value = resp::parse_setting(*find_rule(name)->form, *text);
+    if (value) {
+      options.settings[name] = *value;
+    } else {
+      given.refuse(name, value.error().message);
+    }
+  }
+}
+
 void read_expectations(GivenDirectives& given, RedisOptions& options) {
   given.number("databases", 1, redis_databases);
   given.number("timeout", 0, INT32_MAX);
   given.number("tcp-keepalive", 0, INT32_MAX);
-  const std::optional<std::uint64_t> bytes = resp::parse_memory(given.text("maxmemory").value_or("0"));
-  if (!bytes) given.refuse("maxmemory", "use a size such as 512mb");
-  options.memory_bytes_max = bytes.value_or(0);
-  if (options.memory_bytes_max > 0) {
-    options.warnings.emplace_back(
-        "maxmemory has no effect: nothing is evicted, so keys without an expiry fill the disk");
-  }
   if (given.text("save").value_or("1").find_first_of("0123456789") == std::string::npos &&
       !options.files.is_append_only) {
     options.warnings.emplace_back("an empty 'save' no longer empties the server at a restart; use FLUSHALL for that");
@@ -282,6 +288,7 @@ Result<RedisOptions> options_of(const Directives& directives) {
   read_reporting(given, options);
   read_process(given, options);
   read_value_limit(given, options);
+  read_data_limit(given, options);
   read_expectations(given, options);
   const std::string save_points = GivenDirectives::save_points(directives);
   if (!resp::parse_setting({resp::SettingForm::Kind::save_points}, save_points)) {
@@ -294,6 +301,8 @@ Result<RedisOptions> options_of(const Directives& directives) {
   }
   options.is_tls_off = given.text("tls-port") && !GivenDirectives::has_other_than(directives, "tls-port", "0");
   options.live_settings = GivenDirectives::live_settings(directives);
+  // A variable may override these two, and the store knows what holds.
+  for (const char* const name : {"maxmemory", "maxmemory-policy"}) options.live_settings.erase(name);
   options.live_settings["save"] = save_points;
   options.ignored = given.ignored_names();
   return options;

@@ -36,7 +36,6 @@ struct RedisOptions {
   bool is_tls_off = false;  // The directives have `tls-port 0`, and it overrides no other port.
   unsigned socket_mode = 0700;
   resp::SettingValues live_settings;
-  std::uint64_t memory_bytes_max = 0;
   FileOptions files;
   std::filesystem::path log_file;  // These two are absolute, or empty if there is none.
   std::filesystem::path pid_file;

@@ -36,6 +36,7 @@ struct FeedEvent {
   std::string_view name = {};  // It is the text of the Key, or the channel of a message.
   std::string_view payload = {};
   Version version = {};  // It is that of the write or delete. An early hint has none.
+  bool is_eviction = false;  // The store has deleted the key to make room.
 
   [[nodiscard]] ChannelMessage message() const noexcept { return {channel_kind, name, payload}; }
 };

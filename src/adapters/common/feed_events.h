@@ -35,8 +35,8 @@ class FeedEvents {
  public:
   void add(const FeedEvent& event) {
     texts_.append(event.name).append(event.payload);
-    entries_.push_back(
-        {event.kind, event.is_http_write, event.channel_kind, event.name.size(), event.payload.size(), event.version});
+    entries_.push_back({event.kind, event.is_http_write, event.is_eviction, event.channel_kind, event.name.size(),
+                        event.payload.size(), event.version});
   }
   [[nodiscard]] bool empty() const noexcept { return entries_.empty(); }
   [[nodiscard]] std::size_t text_bytes() const noexcept { return texts_.size(); }
@@ -47,7 +47,7 @@ class FeedEvents {
     std::string_view rest = texts_;
     for (const Entry& entry : entries_) {
       events_.push_back({entry.kind, entry.is_http_write, entry.channel_kind, rest.substr(0, entry.name_bytes),
-                         rest.substr(entry.name_bytes, entry.payload_bytes), entry.version});
+                         rest.substr(entry.name_bytes, entry.payload_bytes), entry.version, entry.is_eviction});
       rest.remove_prefix(entry.name_bytes + entry.payload_bytes);
     }
     return events_;
@@ -69,6 +69,7 @@ class FeedEvents {
   struct Entry {
     FeedEvent::Kind kind;
     bool is_http_write;
+    bool is_eviction;
     ChannelKind channel_kind;
     std::size_t name_bytes;
     std::size_t payload_bytes;

@@ -21,6 +21,11 @@ armazem_layer(rocksdb
     held_files.cc
     info_log.cc
     known_logs.cc
+    limit/eviction.cc
+    limit/eviction_order.cc
+    limit/key_tally.cc
+    limit/live_counts.cc
+    limit/recent_uses.cc
     log/batch.cc
     log/edits.cc
     log/file_writer.cc
@@ -43,14 +48,16 @@ armazem_layer(rocksdb
     sorted_database.cc
     starts.cc
     sweep/burial.cc
-    sweep/eviction.cc
+    sweep/expendables.cc
     sweep/record_sweep.cc
+    sweep/slice.cc
     table/entry_set.cc
     table/overlay.cc
     table/record_table.cc
     table/write_back.cc
     write/footprint.cc
     write/footprint_meter.cc
+    write/limit_writes.cc
     write/record_writer.cc
     write/reserve_pass.cc
     write/reserve_rules.cc
@@ -67,7 +74,7 @@ armazem_test(reserve_rules_test
 
 armazem_test(range_removals_test
   LABEL unit
-  SOURCES range_removals_test.cc
+  SOURCES limit/eviction_order_test.cc range_removals_test.cc
   USES armazem_rocksdb)
 
 armazem_test(block_cache_test

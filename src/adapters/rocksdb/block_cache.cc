@@ -38,6 +38,12 @@ void BlockCache::add_earlier_tables(rocksdb::DB& database) {
   resize();
 }
 
+void BlockCache::keep_blocks_at_most(std::size_t bytes) {
+  const MutexLock lock(mutex_);
+  block_bytes_max_ = bytes;
+  resize();
+}
+
 void BlockCache::expect_batch(std::size_t bytes) {
   if (bytes < huge_batch_bytes) return;
   const MutexLock lock(mutex_);
@@ -65,7 +71,8 @@ void BlockCache::add_table(const std::string& path, std::uint64_t cached_bytes) 
 }
 
 void BlockCache::resize(std::uint64_t more) {
-  cache_->SetCapacity(std::min<std::uint64_t>(bytes_max_, spare_bytes + write_buffer_bytes_ + table_bytes_ + more));
+  const std::uint64_t block_bytes = std::min(block_bytes_max_, spare_bytes + table_bytes_ + more);
+  cache_->SetCapacity(std::min<std::uint64_t>(bytes_max_, write_buffer_bytes_ + block_bytes));
 }
 
 }  // namespace armazem::rocks

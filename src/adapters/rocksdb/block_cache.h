@@ -33,6 +33,9 @@ class BlockCache final : public rocksdb::EventListener {
   BlockCache(std::size_t bytes_max, std::size_t write_buffer_bytes);
 
   [[nodiscard]] const std::shared_ptr<rocksdb::Cache>& cache() const noexcept { return cache_; }
+  [[nodiscard]] std::size_t bytes_max() const noexcept { return bytes_max_; }
+  // This further bound does not include the write buffers.
+  void keep_blocks_at_most(std::size_t bytes);
 
   // Call it when the database has been opened.
   void add_earlier_tables(rocksdb::DB& database);
@@ -53,6 +56,7 @@ class BlockCache final : public rocksdb::EventListener {
   // For each file name, it has what the whole table would take in the cache.
   std::unordered_map<std::string, std::uint64_t> tables_ GUARDED_BY(mutex_);
   std::uint64_t table_bytes_ GUARDED_BY(mutex_) = 0;
+  std::uint64_t block_bytes_max_ GUARDED_BY(mutex_) = bytes_max_;
 };
 
 }  // namespace armazem::rocks

@@ -307,6 +307,25 @@ rocksdb::Status Engine::write(std::span<LogBatch* const> batches) const {
   return log->write(all);
 }
 
+// A use takes 8 bytes, so each key has one if keys and values have 64 on average.
+void Engine::obey(const DataLimit& wanted_limit) const {
+  if (limit == wanted_limit) return;
+  limit = wanted_limit;
+  using Order = EvictionPolicy::Order;
+  constexpr std::size_t cache_bytes_min = std::size_t{8} << 20;
+  constexpr std::size_t use_bytes_min = std::size_t{64} << 10;
+  const std::size_t all_bytes = blocks->bytes_max() + table->bytes_max();
+  const bool bounds_caches = limit.bytes_max > 0 && !limit.evicts();
+  const std::size_t cache_bytes = bounds_caches ? std::max<std::size_t>(limit.bytes_max, cache_bytes_min) : SIZE_MAX;
+  table->keep_clean_at_most(cache_bytes / 4);
+  blocks->keep_blocks_at_most(cache_bytes - cache_bytes / 4);
+
+  const bool keeps_frequent = limit.policy.order == Order::least_frequently_used;
+  const bool needs_uses = limit.evicts() && (keeps_frequent || limit.policy.order == Order::least_recently_used);
+  const std::size_t use_bytes = std::max(std::min<std::size_t>(limit.bytes_max, all_bytes * 2) / 8, use_bytes_min);
+  uses.use_bytes(needs_uses ? use_bytes : 0, keeps_frequent);
+}
+
 // ---- errors
 
 Error to_error(const rocksdb::Status& status, std::string_view doing) {

@@ -22,6 +22,7 @@
 #include "adapters/rocksdb/compaction_room.h"
 #include "adapters/rocksdb/families.h"
 #include "adapters/rocksdb/held_snapshots.h"
+#include "adapters/rocksdb/limit/recent_uses.h"
 #include "adapters/rocksdb/log/history.h"
 #include "adapters/rocksdb/log/log.h"
 #include "adapters/rocksdb/rocksdb_store.h"
@@ -100,6 +101,8 @@ struct Engine {
   [[nodiscard]] rocksdb::Status write_unlogged(rocksdb::WriteBatch& batch) const;
   // The only way to change records while there are readers. See Log::write.
   [[nodiscard]] rocksdb::Status write(std::span<LogBatch* const> batches) const;
+  // Sizes the caches and `uses` for this limit. Only the writer's strand calls it, and reads `limit`.
+  void obey(const DataLimit& wanted_limit) const;
 
   const bool has_table_files;  // its reads obey `no_waiting`; false with a file system that was replaced
   const std::unique_ptr<rocksdb::Env> env;
@@ -109,6 +112,8 @@ struct Engine {
   std::unique_ptr<Log> log;  // It is null unless the database is open for a store's writes.
   const std::shared_ptr<BlockCache> blocks;
   const std::shared_ptr<CompactionWatch> compactions = std::make_shared<CompactionWatch>();
+  mutable DataLimit limit;
+  mutable RecentUses uses;
   mutable TombstoneFilter tombstone_filter;
   mutable HeldSnapshots snapshots;
   mutable Mutex unlogged_writes;  // They take turns anyway, but a sanitizer cannot see that within RocksDB.

@@ -3,9 +3,15 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/redis_names.h"
 #include "core/running_flushes.h"
 
 namespace armazem::rocks {
+
+std::optional<int> database_flushed_by(const KeyRange& range) {
+  const std::optional<int> database = redis_database_of_key(range.first);
+  return database && range.end == range_of_redis_keys(redis_database_prefix(*database)).end ? database : std::nullopt;
+}
 
 Result<RangeRemovals> RangeRemovals::decode(std::string_view bytes) {
   RangeRemovals found;
@@ -50,6 +56,16 @@ std::optional<Record> RangeRemovals::tombstone_for(std::string_view key, const S
   const Range* const range = hider_of(key, stored);
   if (range == nullptr) return std::nullopt;
   return tombstone_of_flushed(stored.record, range->tick);
+}
+
+bool RangeRemovals::hides_with_its_database(std::string_view key, const StoredRecord& stored) const {
+  return std::ranges::any_of(ranges_, [&](const Range& range) {
+    return range.number > stored.removal && range.keys.contains(key) && database_flushed_by(range.keys);
+  });
+}
+
+bool RangeRemovals::has_prefixes() const {
+  return std::ranges::any_of(ranges_, [](const Range& range) { return !database_flushed_by(range.keys); });
 }
 
 std::uint64_t RangeRemovals::number_for(std::string_view key) const noexcept {

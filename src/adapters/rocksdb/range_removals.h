@@ -22,6 +22,9 @@ namespace armazem::rocks {
 
 inline constexpr std::string_view range_removals_key = "\xFFremoved ranges";
 
+// Returns the Redis database whose end the range has. A flush of a prefix has another end.
+[[nodiscard]] std::optional<int> database_flushed_by(const KeyRange& range);
+
 class RangeRemovals {
  public:
   [[nodiscard]] static Result<RangeRemovals> decode(std::string_view bytes);
@@ -34,6 +37,9 @@ class RangeRemovals {
   [[nodiscard]] bool hides(std::string_view key, const StoredRecord& stored) const noexcept {
     return hider_of(key, stored) != nullptr;
   }
+  // These two tell a flush of a whole Redis database from that of a prefix.
+  [[nodiscard]] bool hides_with_its_database(std::string_view key, const StoredRecord& stored) const;
+  [[nodiscard]] bool has_prefixes() const;
   // Returns what a value must note if it is written now. That is 0 outside of the ranges.
   [[nodiscard]] std::uint64_t number_for(std::string_view key) const noexcept;
 

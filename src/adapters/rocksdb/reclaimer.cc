@@ -140,15 +140,21 @@ void Reclaimer::purge_tombstones(std::uint64_t before_ms, std::uint64_t retentio
 
 // ---- evicting tombstones
 
+bool Reclaimer::is_room_short() const {
+  return !disk_.has_spare(std::min(nearly_full_bytes, options_.reserve_bytes / 2));
+}
+
+// Each evicted key leaves a tombstone, so a bounded cache must bound these, too.
 bool Reclaimer::is_worth_evicting() const {
-  const bool is_short = !disk_.has_spare(std::min(nearly_full_bytes, options_.reserve_bytes / 2));
-  return is_short && time_.now() >= evicts_again_at_.load() &&
-         table_bytes(engine_, tombstones_at) > few_tombstones_bytes;
+  if (time_.now() < evicts_again_at_.load()) return false;
+  if (is_room_short()) return table_bytes(engine_, tombstones_at) > few_tombstones_bytes;
+  return engine_.limit.evicts() &&
+         table_bytes(engine_, tombstones_at) > std::max(engine_.limit.bytes_max / 8, much_garbage_bytes);
 }
 
 void Reclaimer::begin_eviction() {
   has_just_evicted_ = true;
-  if (time_.now() >= warns_again_at_) {
+  if (is_room_short() && time_.now() >= warns_again_at_) {
     warns_again_at_ = time_.now() + eviction_warning_interval;
     log::warn("the disk is nearly full, so the oldest deleted keys are forgotten before --retention ends");
   }

@@ -47,6 +47,7 @@ class Reclaimer {
   bool limit_waiting_tables();
   void checkpoint();
   [[nodiscard]] bool is_worth_compacting(bool is_quiet) const;
+  [[nodiscard]] bool is_room_short() const;
   [[nodiscard]] bool is_worth_evicting() const;
   void begin_eviction();
   void begin_in_background(std::function<void()> work);

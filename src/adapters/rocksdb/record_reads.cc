@@ -129,7 +129,7 @@ bool show_live_values(const Engine& engine, std::span<const std::string_view> ke
     const Result<Lookup> lookup = find_stored(engine, keys[i], rocksdb::kBlockCacheTier, moment, show);
     loop_time.add_lookup(0);
     if (!lookup || *lookup != Lookup::done || !goes_on || loop_time.is_over()) return false;
-    if (!is_live) sink.take_absent();
+    is_live ? engine.uses.note(keys[i], time.now_ms) : sink.take_absent();
   }
   return true;
 }
@@ -209,6 +209,7 @@ void EngineSource::load_record(Slot& slot) {
     return lookup;
   });
   slot.has_value = slot.state == Slot::State::loaded;
+  if (options_.is_use && options_.time) note_use(engine_, slot.key->text(), slot.record, options_.time->now_ms);
   in_doubt_ = in_doubt_ || (slot.record && options_.time && options_.time->may_be_renewed(*slot.record));
 }
 

@@ -25,6 +25,12 @@ enum class Lookup : std::uint8_t { done, later };
 [[nodiscard]] Result<Lookup> find_record(const Engine& engine, std::string_view key, rocksdb::ReadTier tier,
                                          const Moment& moment, std::optional<Record>& into, bool with_value = true);
 
+// Call it when a client has asked for the key by name.
+inline void note_use(const Engine& engine, std::string_view key, const std::optional<Record>& record,
+                     std::uint64_t now_ms) noexcept {
+  if (engine.uses.is_on() && record && record->live_at(now_ms)) engine.uses.note(key, now_ms);
+}
+
 // These two return `read(moment)` for a moment that is not overtaken. They call it again if one is.
 // On an event loop, it may return a read that has given up. The second try holds the writer up, which is why it succeeds.
 template <class Read>
@@ -66,6 +72,7 @@ class EngineSource : public RecordSource {
   struct Options {
     bool is_on_loop = false;  // It then loads only what is in memory, and only a little of it.
     std::optional<ReadTime> time = {};  // The writer needs none.
+    bool is_use = false;  // What it loads counts for the order of eviction.
   };
   // `engine` and `moment` must outlive the source.
   EngineSource(const Engine& engine, const Moment& moment, Options options) noexcept

@@ -10,6 +10,7 @@
 #include "adapters/rocksdb/commit/batch_clock.h"
 #include "adapters/rocksdb/database.h"
 #include "adapters/rocksdb/database_source.h"
+#include "adapters/rocksdb/limit/live_counts.h"
 #include "adapters/rocksdb/record_codec.h"
 #include "adapters/rocksdb/record_reads.h"
 #include "adapters/rocksdb/sweep/record_sweep.h"
@@ -72,6 +73,7 @@ std::optional<Result<Snapshot>> find_records_at(const Engine& engine, std::span<
     Result<Lookup> lookup = find_record(engine, key.text(), tier, moment, record, with_value);
     if (!lookup) return Result<Snapshot>(fail(std::move(lookup.error())));
     if (*lookup == Lookup::later) return std::nullopt;
+    note_use(engine, key.text(), record, now_ms);
     const std::size_t value_bytes = record ? record->value.bytes.size() : 0;
     loop_time.add_lookup(value_bytes);
     bytes += value_bytes;
@@ -98,9 +100,12 @@ struct ReadOutcome {
   bool in_doubt = false;  // See EngineSource::is_in_doubt.
 };
 
+// A held moment is read from end to end, as for a dump, which says nothing about the worth of its keys.
+enum class Reader : std::uint8_t { loop, thread, held_moment };
+
 Result<ReadOutcome> run_on_engine(const Engine& engine, const Moment& moment, Transaction& transaction,
-                                  std::size_t bytes_max, ReadTime time, bool is_on_loop = false) {
-  EngineSource source(engine, moment, {is_on_loop, time});
+                                  std::size_t bytes_max, ReadTime time, Reader reader) {
+  EngineSource source(engine, moment, {reader == Reader::loop, time, reader != Reader::held_moment});
   const Ending ending = run_on_source(transaction, source, time.now_ms, bytes_max);
   if (const std::optional<Error>& failure = source.failure()) return fail(*failure);
   return ReadOutcome{ending, source.is_in_doubt()};
@@ -108,7 +113,7 @@ Result<ReadOutcome> run_on_engine(const Engine& engine, const Moment& moment, Tr
 
 Result<ReadOutcome> run_on_loop(const Engine& engine, Transaction& transaction, std::size_t bytes_max, ReadTime time) {
   return read_on_loop(engine, [&](const Moment& moment) {
-    return run_on_engine(engine, moment, transaction, bytes_max, time, true);
+    return run_on_engine(engine, moment, transaction, bytes_max, time, Reader::loop);
   });
 }
 
@@ -133,14 +138,14 @@ class EmbeddedStore final : public RocksdbStore {
     if (deadline.expired(time_.now())) return Task<Found>(too_late("the read"));
     if (const auto access = database_.try_read(); access && database_.engine() != nullptr) {
       if (auto found = find_key(*database_.engine(), key.text(), rocksdb::kBlockCacheTier)) {
-        count_read(*found);
+        count_read(*database_.engine(), key, *found);
         return Task<Found>(std::move(*found));
       }
     }
     return on_reader(deadline, [this, &key](const Engine& engine) {
       auto found = find_key(engine, key.text(), rocksdb::kReadAllTier);
       if (!found) return Found(fail(ErrorCode::internal, "a full read was incomplete"));
-      count_read(*found);
+      count_read(engine, key, *found);
       return std::move(*found);
     });
   }
@@ -213,6 +218,10 @@ class EmbeddedStore final : public RocksdbStore {
     return run_at(strand_, sweep_.purge(request, deadline));
   }
 
+  Task<Result<KeyCounts>> count_keys(Deadline deadline) override { return run_at(strand_, count_on_strand(deadline)); }
+  [[nodiscard]] DataLimit limit() const override { return eviction_.limit(); }
+  void set_limit(DataLimit limit) override { eviction_.set_limit(limit); }
+
   std::size_t backlog() override {
     const auto files = [](const Engine& engine) -> std::uint64_t {
       const std::uint64_t jobs = engine.property(records_at, Property::kNumImmutableMemTable) +
@@ -259,7 +268,8 @@ class EmbeddedStore final : public RocksdbStore {
       const auto run = [this, &transaction, bytes_max](const Engine& engine) -> Result<Ending> {
         if (snapshot_.expired()) return lost();
         const Moment moment = snapshot_.lock()->moment();
-        const Result<ReadOutcome> done = run_on_engine(engine, moment, transaction, bytes_max, {now_ms_, now_ms_});
+        const Result<ReadOutcome> done =
+            run_on_engine(engine, moment, transaction, bytes_max, {now_ms_, now_ms_}, Reader::held_moment);
         if (!done) return fail(done.error());
         return done->ending;
       };
@@ -278,6 +288,10 @@ class EmbeddedStore final : public RocksdbStore {
   };
 
   Task<Result<void>> recover() { co_return committer_.admit(); }
+  Task<Result<KeyCounts>> count_on_strand(Deadline deadline) {
+    if (deadline.expired(time_.now())) co_return too_late("the count");
+    co_return count_live_keys(committer_, stager_, time_);
+  }
 
   Task<Result<Snapshot>> read_snapshot(std::span<const DeclaredKey> keys, std::size_t bytes_max, std::uint64_t now_ms,
                                        Deadline deadline) {
@@ -306,7 +320,9 @@ class EmbeddedStore final : public RocksdbStore {
   Task<Result<Ending>> read_on_reader(Transaction& transaction, std::size_t bytes_max, ReadTime time,
                                       Deadline deadline) {
     const auto run = [&](const Engine& engine) {
-      const auto run_at = [&](const Moment& moment) { return run_on_engine(engine, moment, transaction, bytes_max, time); };
+      const auto run_at = [&](const Moment& moment) {
+        return run_on_engine(engine, moment, transaction, bytes_max, time, Reader::thread);
+      };
       // A large one may compute for seconds before it is overtaken.
       return transaction.is_large ? read_on_thread(engine, run_at, 0) : read_on_thread(engine, run_at);
     };
@@ -346,8 +362,9 @@ class EmbeddedStore final : public RocksdbStore {
     co_return co_await run_at(threads, read());
   }
 
-  void count_read(const Found& found) {
+  void count_read(const Engine& engine, const Key& key, const Found& found) {
     gets_.add();
+    if (found && engine.uses.is_on()) note_use(engine, key.text(), *found, time_.wall_ms());
     if (found && !*found) get_misses_.add();
   }
 
@@ -366,8 +383,9 @@ class EmbeddedStore final : public RocksdbStore {
   Committer committer_{database_, time_};
   Stager stager_{committer_, time_, options_};
   Burial burial_{committer_, stager_, time_};
-  RecordSweep sweep_{committer_, stager_, burial_, time_};
-  RecordWriter writer_{committer_, stager_, burial_, batch_clock_, time_, options_};
+  Eviction eviction_{committer_, stager_, time_};
+  RecordSweep sweep_{committer_, stager_, burial_, eviction_, time_};
+  RecordWriter writer_{committer_, stager_, burial_, eviction_, batch_clock_, time_, options_};
   DatabaseSource archive_source_{database_, time_};
 
   using Property = rocksdb::DB::Properties;

@@ -17,6 +17,7 @@
 #include "core/time.h"
 #include "ports/changes.h"
 #include "ports/feed.h"
+#include "ports/key_ledger.h"
 #include "ports/store.h"
 
 namespace rocksdb {
@@ -51,7 +52,7 @@ struct RocksdbOptions {
   [[nodiscard]] bool syncs_each_write() const noexcept { return sync_interval == std::chrono::milliseconds(0); }
 };
 
-class RocksdbStore : public Store, public ChangeLog {
+class RocksdbStore : public Store, public ChangeLog, public KeyLedger {
  public:
   // Creates the directory, or continues in one that is ours. Any other is an error that names the path and what to do,
   // and changes no file: precondition for a foreign or newer directory, one in use, one that cannot be created or

@@ -15,9 +15,8 @@ inline constexpr EventClasses hash = 1 << 4;
 inline constexpr EventClasses sorted_set = 1 << 5;
 inline constexpr EventClasses expired = 1 << 6;
 inline constexpr EventClasses stream = 1 << 7;
-// These two have no events, because nothing is evicted and there are no modules.
 inline constexpr EventClasses evicted = 1 << 8;
-inline constexpr EventClasses of_modules = 1 << 9;
+inline constexpr EventClasses of_modules = 1 << 9;  // It has no events, because there are no modules.
 inline constexpr EventClasses all = (1 << 10) - 1;
 
 inline constexpr EventClasses by_key = 1 << 10;  // The channel names the key, and the message the event.

@@ -37,7 +37,7 @@ constexpr auto missing_groups = std::to_array<MissingGroup>({
     {"", "swapdb", "use RENAME or MOVE inside MULTI"},
     {"", "waitaof", "leave it out: by default, every write is on disk before its answer"},
     {"client", "capa maint_notifications", ""},
-    {"client", "import-source", "leave it out: nothing is evicted"},
+    {"client", "import-source", "leave it out: keys always expire"},
     {"client", "pause unpause", "stop the clients instead; 'armazem backup' needs no pause"},
     {"command", "docs", ""},
     {"command", "getkeysandflags", "use COMMAND GETKEYS"},

@@ -5,6 +5,7 @@
 
 #include "algorithms/pattern.h"
 #include "core/text.h"
+#include "ports/key_ledger.h"
 #include "resp/protocol/words.h"
 
 namespace armazem::resp {
@@ -57,6 +58,8 @@ constexpr auto directive_rules = std::to_array<DirectiveRule>({
     settable("notify-keyspace-events", {SettingForm::Kind::event_classes},
              "send CONFIG SET notify-keyspace-events once; the store keeps it", mapped),
     settable("timeout", number_from(0), "send CONFIG SET timeout SECONDS", mapped),
+    settable("maxmemory", any_size, {}, mapped),
+    settable("maxmemory-policy", one_of(eviction_policy_names), {}, mapped),
     {"include", mapped, "use --config FILE, which is TOML"},
     {"aclfile", mapped, no_acl_users, ""},
     {"user", mapped, no_acl_users, {}, true},
@@ -94,8 +97,6 @@ constexpr auto directive_rules = std::to_array<DirectiveRule>({
 
     settable("appendfsync", one_of("everysec, always, no"), always_on_disk),
     settable("stop-writes-on-bgsave-error", one_of(yes_or_no), always_on_disk),
-    {"maxmemory", harmless, "the data is on disk; --block-cache SIZE sets the memory that caches it"},
-    {"maxmemory-policy", harmless, "leave it out; nothing is evicted, as with noeviction"},
     {"databases", harmless, "leave it out; their number is fixed, and CONFIG GET databases shows it"},
     {"io-threads", harmless, "use --threads NUMBER"},
     settable("busy-reply-threshold|lua-time-limit", any_count, "use --script-time DURATION"),

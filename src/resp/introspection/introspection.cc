@@ -36,7 +36,7 @@ Introspection::Introspection(io::LoopGroup& loops, Lister& lister, const TimeSou
       run_id(random_run_id()),
       connections(loops),
       monitors(loops),
-      census(lister, time),
+      census(lister, options.ledger, time),
       last_connection_id_(options.is_shared ? random_connection_id() : 0),
       sampled_at_(time.now()) {}
 

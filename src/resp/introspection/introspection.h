@@ -24,6 +24,7 @@ struct IntrospectionOptions {
   bool is_shared = false;  // Other processes use the same store.
   bool syncs_each_write = true;
   std::function<bool()> accepts_writes = nullptr;  // It is null if the store cannot tell at once.
+  KeyLedger* ledger = nullptr;  // It is null if the store has none.
 };
 
 // How fast a counter grew between its last two samples. One thread samples, and any may read.
@@ -62,6 +63,9 @@ class Introspection {
 
   // ---- from any thread
 
+  [[nodiscard]] DataLimit data_limit() const {
+    return options.ledger != nullptr ? options.ledger->limit() : DataLimit();
+  }
   [[nodiscard]] std::uint64_t next_connection_id() noexcept { return ++last_connection_id_; }
 
  private:

@@ -43,6 +43,24 @@ bool KeyCensus::Walk::is_large() const noexcept {
   return value_bytes > small_database_bytes_max;
 }
 
+Task<void> KeyCensus::ask_ledger(std::chrono::milliseconds time, Deadline deadline) {
+  const MonotonicTime begun = time_.now();
+  for (bool is_partial = true; is_partial && time_.now() < begun + time;) {
+    const MonotonicTime asked = time_.now();
+    const Result<KeyCounts> counts = co_await ledger_->count_keys(deadline);
+    const MutexLock lock(mutex_);
+    is_partial = is_ledger_counting_ = counts && counts->state == KeyCounts::State::partial;
+    for (std::size_t i = 0; counts && i < databases_.size(); ++i) {
+      const KeyCount& found = counts->databases[i];
+      std::optional<Count>& count = databases_[i].count;
+      // The last complete count says more than the beginning of a new one.
+      const bool knows_more = count && count->begun > databases_[i].flushed && count->keys > found.keys;
+      if ((is_partial && knows_more) || (count && count->begun > asked)) continue;
+      count = {found.keys, found.expiring, static_cast<double>(found.expiry_sum_ms), asked, !is_partial};
+    }
+  }
+}
+
 // Returns false if the store has failed.
 Task<bool> KeyCensus::count_page(Walk& walk, Deadline deadline) {
   ListRequest request = census_request(redis_database_prefix(walk.database));
@@ -116,7 +134,11 @@ Task<void> KeyCensus::refresh(Deadline deadline) {
   if (has_refreshed_since(asked)) co_return;
   const MonotonicTime begun = time_.now();
   note_refresh(std::nullopt, MonotonicTime::max());
-  co_await count_small_databases(deadline);
+  if (ledger_ != nullptr) {
+    co_await ask_ledger(refresh_time_max, deadline);
+  } else {
+    co_await count_small_databases(deadline);
+  }
   const MonotonicTime now = time_.now();
   note_refresh(begun, now + std::clamp(pause_after_count * (now - begun), recent_time_min, recent_time_max));
 }
@@ -192,6 +214,7 @@ bool KeyCensus::is_too_large(int database) const {
 // During the first refresh there is nothing to give yet, and one that began before a flush is void.
 bool KeyCensus::is_recent() const {
   const MutexLock lock(mutex_);
+  if (ledger_ != nullptr && !is_ledger_counting_) return false;  // Its answer costs little.
   return refresh_begun_ && *refresh_begun_ > last_flush_ && time_.now() < recent_until_;
 }
 
@@ -209,11 +232,13 @@ void KeyCensus::note_refresh(std::optional<MonotonicTime> ended_one_begun, Monot
 // ---- in the background
 
 void KeyCensus::tick(TaskScope& scope, MonotonicTime now) {
+  bool is_ledger_counting = false;
   {
     Wakeups woken;
     const MutexLock lock(mutex_);
     release_waiters(now - brief_wait, woken);
     if (now < next_turn_) return;
+    is_ledger_counting = is_ledger_counting_;
     for (std::size_t i = 0; i < walks_.size(); ++i) {
       Database& database = databases_[i];
       if (walks_[i] || !database.is_for_background || !database.is_wanted || now < database.rests_until) continue;
@@ -221,7 +246,7 @@ void KeyCensus::tick(TaskScope& scope, MonotonicTime now) {
       walks_[i] = Walk{static_cast<int>(i), {.begun = now}};
     }
   }
-  if (!has_walks()) return;
+  if (!has_walks() && !is_ledger_counting) return;
   next_turn_ = MonotonicTime::max();
   scope.spawn(take_turn());
 }
@@ -233,6 +258,7 @@ bool KeyCensus::has_walks() const noexcept {
 // The databases take turns page by page, so a huge one does not hold up the others.
 Task<void> KeyCensus::take_turn() {
   const MonotonicTime begun = time_.now();
+  if (ledger_ != nullptr) co_await ask_ledger(census_step_time, Deadline::after(begun, census_page_timeout));
   while (has_walks() && time_.now() < begun + census_step_time) {
     std::optional<Walk>& walk = walks_[next_walk_++ % walks_.size()];
     if (!walk) continue;

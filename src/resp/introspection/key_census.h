@@ -1,7 +1,8 @@
-// Counts the keys of each database for INFO. The store keeps no counts, because a SET would then have to read its key.
+// Counts the keys of each database for INFO.
 //
 // A small database is counted while the client waits. One that turns out to be large is left to the background: that
 // counts it for a tenth of the time, only after a client has asked, and then rests. Meanwhile INFO gets the last count.
+// A store with a ledger does the counting itself, at the same pace, and then keeps its counts up to date.
 //
 // Thread rule: any loop, but `tick` on one executor.
 #pragma once
@@ -19,6 +20,7 @@
 #include "async/scope.h"
 #include "core/mutex.h"
 #include "core/redis_names.h"
+#include "ports/key_ledger.h"
 #include "service/lister.h"
 
 namespace armazem::resp {
@@ -35,8 +37,9 @@ class KeyCensus {
   // A database has no count until the store has answered for it.
   using Counts = std::array<std::optional<Count>, redis_databases>;
 
-  // Both must outlive the census.
-  KeyCensus(Lister& lister, const TimeSource& time) noexcept : lister_(lister), time_(time) {}
+  // All must outlive the census. `ledger` may be null.
+  KeyCensus(Lister& lister, KeyLedger* ledger, const TimeSource& time) noexcept
+      : lister_(lister), ledger_(ledger), time_(time) {}
 
   // Counts the small databases again. Concurrent calls share the work. If the store fails, the old counts stay.
   Task<void> refresh(Deadline deadline);
@@ -80,6 +83,8 @@ class KeyCensus {
     OneShot<bool>* released;
   };
 
+  // Asks until its counts are complete, or until the time is over.
+  Task<void> ask_ledger(std::chrono::milliseconds time, Deadline deadline);
   Task<bool> count_page(Walk& walk, Deadline deadline);
   // It may name databases that are empty.
   Task<std::optional<std::array<bool, redis_databases>>> find_used_databases(Deadline deadline);
@@ -94,6 +99,7 @@ class KeyCensus {
   [[nodiscard]] bool has_walks() const noexcept;
 
   Lister& lister_;
+  KeyLedger* const ledger_;
   const TimeSource& time_;
   Line refreshing_{1};
 
@@ -107,6 +113,7 @@ class KeyCensus {
   std::optional<MonotonicTime> refresh_begun_ GUARDED_BY(mutex_);  // It is that of the last one that ended.
   MonotonicTime recent_until_ GUARDED_BY(mutex_) = MonotonicTime::min();
   MonotonicTime last_flush_ GUARDED_BY(mutex_) = MonotonicTime::min();
+  bool is_ledger_counting_ GUARDED_BY(mutex_) = false;
   std::deque<Waiter> waiters_ GUARDED_BY(mutex_);  // The oldest comes first.
   bool serves_waiters_ GUARDED_BY(mutex_) = false;  // It is true while `refresh_for_waiters` runs.
   BackgroundTasks refreshes_;  // It comes last, because its destructor waits for that task.

@@ -30,6 +30,8 @@ void add_keyspace_events(const FeedEvent& event, EventClasses notified, std::str
   };
   if (event.kind == FeedEvent::Kind::expired) {
     announce_event(notified, events::expired, "expired", event.name, publish);
+  } else if (event.is_eviction) {
+    announce_event(notified, events::evicted, "evicted", event.name, publish);
   } else if (event.is_http_write && event.kind == FeedEvent::Kind::deleted) {
     announce_event(notified, events::generic, "del", event.name, publish);
   } else if (event.is_http_write) {

@@ -8,7 +8,7 @@
 namespace armazem::resp {
 namespace {
 
-// Only the first means anything on a server without replicas, slots and eviction.
+// Only the first means anything on a server without replicas and slots, which judges a script by what it adds.
 constexpr auto shebang_flags =
     std::to_array<std::string_view>({"no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"});
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "ports/key_ledger.h"
 #include "resp/limits.h"
 
 namespace armazem::resp {
@@ -46,6 +47,7 @@ Task<bool> StoreWait::pause_after(ErrorCode failure) {
 
 std::string store_error(const Error& error) {
   if (error.code == ErrorCode::outcome_unknown) return "ERR the command may or may not take effect: " + error.message;
+  if (error.message == over_limit_error().message) return "OOM " + error.message;
   if (error.code == ErrorCode::data_damaged || error.code == ErrorCode::internal) return "ERR " + error.message;
   return (is_outage(error.code) ? "LOADING " : "TRYAGAIN ") + error.message;
 }

@@ -34,6 +34,7 @@ std::string redis_log_level() {
 // Only `armazem redis-server` writes the files of Redis.
 bool has_effect(std::string_view name, const Services& services) {
   if (name == notification_setting || name == timeout_setting || name == "tcp-keepalive") return true;
+  if (name == "maxmemory" || name == "maxmemory-policy") return true;
   return services.saver != nullptr && (name == "save" || name.starts_with("shutdown-on-"));
 }
 
@@ -42,6 +43,7 @@ SettingValues shown_settings(const Session& session) {
   const Services& services = session.services;
   const IntrospectionOptions& options = services.introspection->options;
   const std::int64_t slow_us = options.slow_time / std::chrono::microseconds(1);
+  const DataLimit limit = services.introspection->data_limit();
   SettingValues shown = session.queued_settings;
   shown.merge(services.broker->settings().values());
   shown.insert({
@@ -50,8 +52,8 @@ SettingValues shown_settings(const Session& session) {
       {"databases", std::to_string(redis_databases)},
       {"loglevel", redis_log_level()},
       {"maxclients", std::to_string(options.connections_max)},
-      {"maxmemory", "0"},
-      {"maxmemory-policy", "noeviction"},
+      {"maxmemory", std::to_string(limit.bytes_max)},
+      {"maxmemory-policy", std::string(limit.policy.name)},
       {"notify-keyspace-events", ""},
       {"proto-max-bulk-len", std::to_string(services.value_bytes_max)},
       {"save", ""},
@@ -76,6 +78,17 @@ std::optional<std::string_view> present_value(const Session& session, const Sett
 
 std::string failed_setting_error(std::string_view name, std::string_view why) {
   return "ERR CONFIG SET failed (possibly related to argument '" + std::string(name) + "') - " + std::string(why);
+}
+
+// The values must have passed their forms.
+DataLimit with_changes(DataLimit limit, const SettingValues& changed) {
+  if (const auto size = changed.find("maxmemory"); size != changed.end()) {
+    limit.bytes_max = parse_memory(size->second).value_or(0);
+  }
+  if (const auto name = changed.find("maxmemory-policy"); name != changed.end()) {
+    limit.policy = eviction_policy_named(name->second).value_or(EvictionPolicy());
+  }
+  return limit;
 }
 
 // Returns the settings to change. Otherwise it has answered with an error.
@@ -109,6 +122,10 @@ std::optional<SettingValues> parse_config_set(Session& session, Arguments pairs,
   if (wants_each_sync && !session.services.introspection->options.syncs_each_write) {
     return refuse(failed_setting_error("appendfsync", "the server runs with --sync 1s; start it without that"));
   }
+  if (session.services.introspection->options.ledger == nullptr && with_changes({}, changed) != DataLimit()) {
+    return refuse("ERR CONFIG SET is not supported for this value of 'maxmemory' or 'maxmemory-policy': only one server "
+                  "with the embedded store evicts");
+  }
   // Redis would write its log now, and later load that. Here it would stay old or missing.
   const bool wants_log = changed.contains("appendonly") && changed.at("appendonly") == "yes";
   if (const Saver* const saver = session.services.saver; wants_log && saver != nullptr && !saver->state().writes_log) {
@@ -128,6 +145,9 @@ Task<std::optional<std::string>> change_settings(Session& session, SettingValues
   const Result<void> done =
       co_await call_store(session, [&](Deadline until) { return settings.change(changed, until); }, retry);
   if (!done) co_return store_error(done.error());
+  if (KeyLedger* const ledger = session.services.introspection->options.ledger) {
+    ledger->set_limit(with_changes(ledger->limit(), settings.values()));
+  }
   for (const auto& [name, value] : changed) {
     if (before.contains(name) || has_effect(name, session.services)) continue;
     log::info("this setting of CONFIG SET has no effect here", {{"setting", name}});

@@ -7,6 +7,7 @@
 #include "resp/commands/command.h"
 #include "resp/commands/options.h"
 #include "resp/commands/subcommands.h"
+#include "resp/introspection/introspection.h"
 #include "resp/limits.h"
 #include "resp/protocol/redis_version.h"
 #include "resp/protocol/words.h"
@@ -108,8 +109,12 @@ void client_setname(Session& session, Arguments arguments, Reply& reply) {
   reply.ok();
 }
 
-// Nothing is evicted, and reads are not recorded, so NO-EVICT and NO-TOUCH hold anyway.
-void client_switch(Session& /*session*/, Arguments arguments, Reply& reply) {
+// NO-EVICT concerns `maxmemory-clients`, which is always off. NO-TOUCH holds as long as nothing is evicted.
+void client_switch(Session& session, Arguments arguments, Reply& reply) {
+  const bool evicts = session.services.introspection->data_limit().evicts();
+  if (evicts && is_word(arguments[1], "no-touch") && is_word(arguments[2], "on")) {
+    return reply.error("ERR NO-TOUCH is not supported while keys are evicted: each read counts as a use");
+  }
   is_word(arguments[2], "on") || is_word(arguments[2], "off") ? reply.ok() : reply.error(syntax_error);
 }
 

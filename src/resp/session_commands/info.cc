@@ -105,15 +105,18 @@ void clients_section(const InfoReader& reader, InfoLines& lines) {
 }
 
 void memory_section(const InfoReader& reader, InfoLines& lines) {
-  lines.add("maxmemory", 0);
-  lines.add("maxmemory_policy", "noeviction");
+  const DataLimit limit = reader.services.introspection->data_limit();
+  lines.add("maxmemory", limit.bytes_max);
+  lines.add("maxmemory_policy", limit.policy.name);
   if (!may_see_figures(reader)) return;
+  // Monitors compare it with `maxmemory`, so it is what that bounds.
+  if (limit.evicts()) lines.add_bytes("used_memory", whole_metric("armazem_store_limited_bytes"));
   std::ifstream status("/proc/self/status");
   for (std::string word; status >> word;) {
     std::uint64_t kibibytes = 0;
     if (word == "VmHWM:" && status >> kibibytes) lines.add_bytes("used_memory_peak", kibibytes * 1024);
     if (word == "VmRSS:" && status >> kibibytes) {
-      lines.add_bytes("used_memory", kibibytes * 1024);
+      if (!limit.evicts()) lines.add_bytes("used_memory", kibibytes * 1024);
       lines.add_bytes("used_memory_rss", kibibytes * 1024);
     }
   }
@@ -166,7 +169,7 @@ void stats_section(const InfoReader& reader, InfoLines& lines) {
   lines.add("rejected_connections", sum_of(process.metrics, &LoopMetrics::refused));
   // On a shared store, any process may be the one that sweeps.
   if (reader.services.is_alone) lines.add("expired_keys", whole_metric("armazem_expired_total"));
-  lines.add("evicted_keys", 0);
+  lines.add("evicted_keys", whole_metric("armazem_evicted_total"));
   lines.add("keyspace_hits", sum_of(process.metrics, &LoopMetrics::hits));
   lines.add("keyspace_misses", sum_of(process.metrics, &LoopMetrics::misses));
   lines.add("pubsub_channels", subscriptions.names_here(SubscriptionKind::channel));
@@ -258,6 +261,10 @@ Task<void> count_keys_for_info(Session& session, Arguments arguments) {
   const bool is_named = names_section(arguments, "keyspace");
   const bool needs_counts = is_named || (asks_for_default(arguments) && !census.is_recent());
   if (!needs_counts || !may_see_figures(reader_of(session))) co_return;
+  // A script that writes holds up the ledger.
+  if (session.services.introspection->options.ledger != nullptr && session.services.running_scripts->delay_writes()) {
+    co_return;
+  }
   const std::chrono::milliseconds timeout = session.services.transactor.store_timeout();
   if (is_named) {
     co_await census.refresh(Deadline::after(MonotonicClock::now(), timeout));

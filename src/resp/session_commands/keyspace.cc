@@ -16,6 +16,7 @@
 #include "resp/commands/command.h"
 #include "resp/commands/scan_options.h"
 #include "resp/cursors.h"
+#include "resp/introspection/introspection.h"
 #include "resp/limits.h"
 #include "resp/permissions.h"
 #include "resp/scripts/key_listing.h"
@@ -187,9 +188,27 @@ Task<void> keys(Session& session, Arguments arguments, Reply& reply) {
   walked->answer(reply);
 }
 
+// Returns nullopt if the keys have to be listed. That is also how a store that has failed gives its error.
+Task<std::optional<std::uint64_t>> count_in_ledger(Session& session) {
+  KeyLedger* const ledger = session.services.introspection->options.ledger;
+  const ApiKey* const api_key = session.identity.api_key();
+  if (ledger == nullptr || (api_key != nullptr && !api_key->allows(Right::read, ""))) co_return std::nullopt;
+  for (const MonotonicTime begun = MonotonicClock::now(); !is_abandoned(session, begun);) {
+    const Result<KeyCounts> counts = co_await call_store(session, [&](Deadline at) { return ledger->count_keys(at); });
+    if (!counts || counts->state == KeyCounts::State::too_high) break;
+    if (counts->state == KeyCounts::State::partial) continue;
+    co_return counts->databases[static_cast<std::size_t>(session.database)].keys;
+  }
+  co_return std::nullopt;
+}
+
 Task<void> dbsize(Session& session, Arguments /*arguments*/, Reply& reply) {
   if (!session.identity.may_somewhere(Right::read, "dbsize")) co_return reply.error(no_permission_for_key);
   const Walk walk;
+  // A script that writes holds up the ledger, but no list.
+  if (!session.services.running_scripts->delay_writes()) {
+    if (const std::optional<std::uint64_t> count = co_await count_in_ledger(session)) co_return reply.integer(*count);
+  }
   const Result<Walked> walked = co_await walk_keys(session, walk);
   if (!walked) co_return reply.error(store_error(walked.error()));
   if (!walked->is_complete) {

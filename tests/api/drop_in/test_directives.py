@@ -30,7 +30,19 @@ def test_a_file_as_editors_save_it(volume: Volume, encoding: str) -> None:
     with volume.ours("redis.conf", "--daemonize no", "--save", "60", "1", "--maxclients", "77") as redis:
         assert_password(redis, "a b#")
         assert redis("CONFIG", "GET", "maxclients", "notify-*", "dir")[1::2] == [bytes(volume.path), b"77", b"xE"]
-    assert "nothing is evicted" in volume.log() and "daemonize maxmemory replicaof" in volume.log()
+        assert redis("CONFIG", "GET", "maxmemory")[1] == b"1073741824"
+    assert "daemonize replicaof" in volume.log()
+
+
+def test_a_dump_above_maxmemory_is_evicted_only_after_a_confirmation(volume: Volume) -> None:
+    with volume.theirs("--maxmemory", "100mb") as redis:
+        assert set(redis.pipeline([*(("SET", number, "v" * 1000) for number in range(3000)), ("SAVE",)])) == {"OK"}
+    limit = ("--maxmemory", "1mb", "--maxmemory-policy", "allkeys-lru")
+    assert "ARMAZEM_EVICT_EXISTING=true" in volume.refusal(*limit)
+    with volume.ours("--maxmemory", "1mb") as redis:
+        assert redis("DBSIZE") == 3000
+    with volume.ours(*limit, ARMAZEM_EVICT_EXISTING="true") as redis:
+        until(lambda: 1000 < redis("DBSIZE") < 1050, 60, "the keys fit the limit")
 
 
 @pytest.mark.parametrize(
@@ -76,6 +88,8 @@ def test_the_password_holds_and_is_not_shown(volume: Volume, arguments: list[str
         ("--client-output-buffer-limit normal 1mb 0 0", "--memory-budget"),
         ("--client-output-buffer-limit replica 0 0 0 pubsub 0 0 0", "--memory-budget"),
         ("--client-output-buffer-limit replica 0", "--memory-budget"),
+        ("--maxmemory-policy oldest", "must be one of the following: volatile-lru"),
+        ("--maxmemory much", "must be a memory value"),
         ("--maxmemory-clients 5%", "--memory-budget"),
         ("--shutdown-on-sigint never", "nosave"),
         ("--tcp-keepalive often", "a number"),

@@ -171,8 +171,8 @@ def test_a_password_cannot_be_removed_and_multi_needs_the_permission(
 def test_a_promise_that_does_not_hold_is_refused(own_pair: Sides, connect_redis: Connect) -> None:
     redis = connect_redis(own_pair.sending)
     before = redis("CONFIG", "GET", "*")
-    promises = ["maxmemory 1gb", "maxmemory-policy allkeys-lru", "min-replicas-to-write 1", "slowlog-max-len 5"]
-    promises += ["loglevel nothing", "oom-score-adj yes"]
+    promises = ["min-replicas-to-write 1", "slowlog-max-len 5", "loglevel nothing", "oom-score-adj yes"]
+    promises += [] if own_pair.is_one else ["maxmemory 1gb", "maxmemory-policy allkeys-lru"]
     for words in (*promises, "requirepass s3cret", "masterauth s3cret"):
         answer = redis("CONFIG", "SET", "hz", 99, *words.split())
         assert_error(answer, NOT_SUPPORTED, words.split()[0])

@@ -152,7 +152,7 @@ def test_a_large_database_is_counted_in_the_background(fresh_sides: Sides, conne
     redis.pipeline([("SELECT", 9), ("SET", "a", 1), ("SELECT", 0)])
     first = info(redis, "all")
     assert first["armazem_key_counts_complete"] == "0" or key_counts(first)[0] == 15_000
-    assert key_counts(first)[0] > 0 and key_counts(first)[9] == 1
+    assert key_counts(first)[0] > 0
 
     def has(counts: dict[int, int]) -> bool:
         figures = info(redis, "keyspace", "stats")

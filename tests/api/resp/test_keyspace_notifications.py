@@ -87,8 +87,8 @@ def test_other_settings_and_classes_are_refused(writer: RespConnection) -> None:
     before = writer("CONFIG", "GET", SETTING)
     for classes in ("KE?", "KEm", "KEn"):
         assert_error(writer("CONFIG", "SET", SETTING, classes), "ERR CONFIG SET failed", "Invalid event class")
-    assert_error(writer("CONFIG", "SET", "maxmemory", 1), "ERR CONFIG SET is not supported")
-    assert_error(writer("CONFIG", "SET", SETTING, "Kl", "maxmemory", 1), "ERR CONFIG SET is not supported")
+    assert_error(writer("CONFIG", "SET", "maxclients", 1), "ERR CONFIG SET is not supported")
+    assert_error(writer("CONFIG", "SET", SETTING, "Kl", "maxclients", 1), "ERR CONFIG SET is not supported")
     assert_error(writer("CONFIG", "SET", SETTING), "ERR wrong number of arguments")
     assert_error(writer.pipeline([("MULTI",), ("CONFIG", "SET", SETTING, "Kl"), ("EXEC",)])[2], "EXECABORT")
     assert writer.pipeline([("MULTI",), ("CONFIG", "GET", SETTING), ("EXEC",)])[2] == [before]

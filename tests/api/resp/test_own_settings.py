@@ -104,7 +104,7 @@ def test_a_unix_socket_also_after_a_crash(start_server, tmp_path_factory, port: 
         ("serve --requirepass s3cret", "--redis-password-file"),
         ("serve --redis-password=s3cret", "ARMAZEM_REDIS_PASSWORD"),
         ("--appendonly yes", "on disk"),
-        ("serve --maxmemory 1gb --bind ::1", "--listen"),
+        ("serve --maxclients 5 --bind ::1", "--listen"),
         ("--requirepass s3cret --unixsocket a", "--redis-socket"),
         ("valkey-server valkey.conf", "--redis-port"),
     ],

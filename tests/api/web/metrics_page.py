@@ -25,7 +25,10 @@ SUBJECTS = {
     "Redis protocol": ("armazem_resp_", "armazem_key_length"),
     "Memory and limits": ("armazem_memory_", "armazem_limit_"),
     "API keys and TLS": ("armazem_access_", "armazem_keys", "armazem_tls_"),
-    "Store": ("armazem_store_", "armazem_batcher_", "armazem_purged_", "armazem_expired_", "armazem_sweep_"),
+    "Store": (
+        *("armazem_store_", "armazem_batcher_", "armazem_purged_"),
+        *("armazem_expired_", "armazem_evicted_", "armazem_sweep_"),
+    ),
     "Archive": ("armazem_archive_",),
     "Watches": ("armazem_watch",),
     "Feed and leases": ("armazem_feed_", "armazem_lease_"),

@@ -117,6 +117,7 @@ Task<void> Committer::recover_kept() {
 }
 
 void Committer::recover() {
+  ++recoveries_;
   drain();
   database_.reopen(copies_on_disk * deferred_bytes());
   for (; !deferred_.empty() && database_.admit_write() && write(deferred_.front()); deferred_.pop_front()) {
@@ -145,6 +146,7 @@ Result<void> Committer::admit() {
 
 void Committer::begin() {
   stop_counting();
+  has_committed_ = false;
   forget_ended();
   // If the write that failed has left nothing behind, nobody has missed its events.
   if (unannounced_position_ && engine().write_back->now().position >= *unannounced_position_)
@@ -164,6 +166,7 @@ Result<void> Committer::commit() {
   CommitGroup alone;
   alone.batches.push_back(std::move(batch_));
   Result<void> written = keeps_ ? after_failed_write() : write(alone);
+  has_committed_ = written.has_value();
   if (!written) abandon(alone);
   if (written && !batch.operations.empty()) {
     database_.reclaimer().note_batch(batch.operations.bytes(), batch.garbage_bytes);
@@ -188,6 +191,7 @@ Result<CommitTicket> Committer::commit_later() {
     if (Result<void> written = commit(); !written) return fail(std::move(written.error()));
     return CommitTicket();
   }
+  has_committed_ = true;
   // A batch without changes has still seen the deferred ones.
   if (!needs_sync && batch.events.empty()) {
     batch.in_progress.reset();

@@ -104,6 +104,13 @@ class Committer {
   // How long a write waits for the disk. It follows the fastest of the recent writes.
   [[nodiscard]] std::chrono::nanoseconds sync_time() const noexcept { return sync_time_; }
   [[nodiscard]] Feed& feed() noexcept { return feed_; }
+  // Returns true if the batch that was begun last has been committed.
+  [[nodiscard]] bool has_committed() const noexcept { return has_committed_; }
+  // It grows whenever the database may have been opened again.
+  [[nodiscard]] std::uint64_t recoveries() const noexcept { return recoveries_; }
+  // Call these two only after `admit` has succeeded.
+  void obey(const DataLimit& limit) const { engine().obey(limit); }
+  [[nodiscard]] RecentUses& uses() const noexcept { return engine().uses; }
 
  private:
   [[nodiscard]] const Engine& engine() const noexcept { return *database_.engine(); }
@@ -131,6 +138,8 @@ class Committer {
   std::vector<std::unique_ptr<StagedBatch>> spare_;  // They are kept for their memory.
   std::deque<CommitGroup> deferred_;  // The oldest is first.
   std::string joined_;  // It has the record that `find_deferred` has shown last.
+  bool has_committed_ = false;
+  std::uint64_t recoveries_ = 0;
 
   // These belong to the caller of `write`.
   std::vector<LogBatch*> unlogged_;

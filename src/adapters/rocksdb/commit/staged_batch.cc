@@ -16,10 +16,12 @@ void StagedBatch::note_removals() noexcept {
 }
 
 // Locks get their fencing tokens from an edit through HTTP, and a power failure must not give one out again.
-void StagedBatch::add_change(std::string_view key, const Record& record, std::string_view bytes) {
+void StagedBatch::add_change(std::string_view key, const Record& record, std::string_view bytes, Cause cause) {
   const OpId op = record.version.op();
   operations.must_sync = operations.must_sync || (stamps::is_edit(op) && !stamps::is_anonymous(op));
-  events.add(event_of_write(key, record.version, record.tombstone));
+  FeedEvent event = event_of_write(key, record.version, record.tombstone);
+  event.is_eviction = cause == Cause::eviction;
+  events.add(event);
   operations.add_change(key, record, bytes);
 }
 

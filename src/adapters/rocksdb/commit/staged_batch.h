@@ -12,6 +12,9 @@
 
 namespace armazem::rocks {
 
+// Why a key changes.
+enum class Cause : std::uint8_t { client, eviction };
+
 class StagedBatch final : public ChangeSink {
  public:
   // Makes it empty.
@@ -21,7 +24,10 @@ class StagedBatch final : public ChangeSink {
   // Call it if the batch changes the removed ranges. Readers look for them from now on.
   void note_removals() noexcept;
 
-  void add_change(std::string_view key, const Record& record, std::string_view bytes) override;
+  void add_change(std::string_view key, const Record& record, std::string_view bytes) override {
+    add_change(key, record, bytes, Cause::client);
+  }
+  void add_change(std::string_view key, const Record& record, std::string_view bytes, Cause cause);
   void add_expiry(std::string_view key, const Version& version, std::uint64_t expired_at_ms) override;
   void add_message(const ChannelMessage& message) override { events.add(event_of_message(message)); }
 

@@ -57,7 +57,8 @@ Task<Result<ExpireReport>> RecordSweep::expire(ExpireRequest request, Deadline d
     const Result<ExpireReport> slice = sweep_slice(request);
     if (!slice) co_return slice;
     evicted_before_ms_ = std::max(evicted_before_ms_, committer_.drained().reclaimer().take_evicted_before_ms());
-    const bool has_more_to_evict = eviction_.evict_some();
+    const bool is_above_limit = eviction_.evict_some();
+    const bool has_more_to_evict = expendables_.evict_some() || is_above_limit;
     const bool has_more_to_purge = purge_evicted(slice->trusted_ms);
     const bool has_more_to_bury = burial_.bury_some();
     total = {slice->clock_ms,
@@ -149,6 +150,7 @@ Result<void> RecordSweep::sweep_entry(std::string_view entry, Sweeping& sweeping
     return {};
   }
   const bool had_value = head && !head->record.tombstone;
+  const Weight weight = head ? stager_.tally.weigh(key, *head) : Weight();
   // A damaged record is skipped, so that the later ones are still handled.
   const Swept swept = status.ok() && head ? sweep(key, head->record, place, sweeping.time) : Swept();
   if (swept.place == place) return {};
@@ -160,6 +162,7 @@ Result<void> RecordSweep::sweep_entry(std::string_view entry, Sweeping& sweeping
     ++sweeping.report.announced;
   }
   if (swept.action == Swept::Action::keep) return {};
+  stager_.note_end(key, weight);
   batch().garbage_bytes += head->value.size();
   if (had_value) sweeping.freed_bytes += key.size() + head->value.size();
   sweep_pages(swept, sweeping);
@@ -276,6 +279,7 @@ Result<PurgeReport> RecordSweep::purge_slice(std::uint64_t before_ms, std::size_
       if (auto moved = move_on(entry->key, *head, entry->place); !moved) return fail(moved.error());
       continue;
     }
+    stager_.note_end(entry->key, stager_.tally.weigh(entry->key, *head));
     stager_.stage_removal(entry->key);
     batch().garbage_bytes += head->value.size();
     ++report.removed;

@@ -7,8 +7,9 @@
 #include <optional>
 #include <string>
 
+#include "adapters/rocksdb/limit/eviction.h"
 #include "adapters/rocksdb/sweep/burial.h"
-#include "adapters/rocksdb/sweep/eviction.h"
+#include "adapters/rocksdb/sweep/expendables.h"
 #include "core/sweep.h"
 
 namespace armazem::rocks {
@@ -16,8 +17,8 @@ namespace armazem::rocks {
 class RecordSweep {
  public:
   // All must outlive it.
-  RecordSweep(Committer& committer, Stager& stager, Burial& burial, const TimeSource& time) noexcept
-      : committer_(committer), stager_(stager), burial_(burial), time_(time) {}
+  RecordSweep(Committer& committer, Stager& stager, Burial& burial, Eviction& eviction, const TimeSource& time) noexcept
+      : committer_(committer), stager_(stager), burial_(burial), eviction_(eviction), time_(time) {}
 
   // As in ports/store.h. A step of the sweep is done in slices, and batches go between them.
   Task<Result<ExpireReport>> expire(ExpireRequest request, Deadline deadline);
@@ -49,8 +50,9 @@ class RecordSweep {
   Committer& committer_;
   Stager& stager_;
   Burial& burial_;
+  Eviction& eviction_;
   const TimeSource& time_;
-  Eviction eviction_{committer_, stager_, time_};
+  Expendables expendables_{committer_, stager_, time_};
   std::uint64_t evicted_before_ms_ = 0;  // The index may still have entries of the tombstones before this time.
   std::string swept_record_;  // It is kept for its memory.
   std::string purge_from_;  // The next step of the purge continues here.

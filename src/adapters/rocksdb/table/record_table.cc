@@ -203,7 +203,8 @@ void RecordTable::for_each_dirty(const std::function<void(const TableEntry&)>& u
 // Clean entries always get an eighth of the bound. With less, the search would mostly meet dirty ones.
 void RecordTable::evict(Shard& shard) {
   const std::size_t left = sizes_.bytes_max - std::min(sizes_.bytes_max, dirty_bytes());
-  const std::size_t clean_bytes_max = std::max(left, sizes_.bytes_max / 8) >> shard_bits;
+  const std::size_t bound = clean_bytes_max_.load(std::memory_order_relaxed);
+  const std::size_t clean_bytes_max = std::min(std::max(left, sizes_.bytes_max / 8), bound) >> shard_bits;
   while (shard.clean_bytes > clean_bytes_max) {
     TableEntry* const entry = shard.entries.next_in_turn();
     if (entry == nullptr || entry->is_dirty) continue;

@@ -104,6 +104,8 @@ class RecordTable {
   [[nodiscard]] std::size_t dirty_keys() const noexcept { return list_of(TablePart::keys).count; }
   [[nodiscard]] std::size_t bytes() const;
   [[nodiscard]] std::size_t bytes_max() const noexcept { return sizes_.bytes_max; }
+  // Each shard obeys this further bound when it next gets an entry.
+  void keep_clean_at_most(std::size_t bytes) noexcept { clean_bytes_max_ = bytes; }
 
  private:
   static constexpr unsigned shard_bits = 6;
@@ -156,6 +158,7 @@ class RecordTable {
 
   const Sizes sizes_;
   const SeededHash hash_;
+  std::atomic<std::size_t> clean_bytes_max_{std::numeric_limits<std::size_t>::max()};
   std::array<Shard, std::size_t{1} << shard_bits> shards_;
   std::array<DirtyList, all_parts.size()> lists_;
   std::array<std::size_t, all_parts.size()> changed_bytes_{};

@@ -13,11 +13,12 @@
 
 namespace armazem::rocks {
 
-RecordWriter::RecordWriter(Committer& committer, Stager& stager, Burial& burial, BatchClock& batch_clock,
-                           const TimeSource& time, const RocksdbOptions& options)
+RecordWriter::RecordWriter(Committer& committer, Stager& stager, Burial& burial, Eviction& eviction,
+                           BatchClock& batch_clock, const TimeSource& time, const RocksdbOptions& options)
     : committer_(committer),
       stager_(stager),
       burial_(burial),
+      eviction_(eviction),
       batch_clock_(batch_clock),
       time_(time),
       checks_absent_keys_(options.checks_key_filter),
@@ -106,24 +107,27 @@ Task<Result<BatchResult>> RecordWriter::write(Batch batch, ApplyGuard guard, Dea
   if (auto checked = check_batch(batch.mutations); !checked) co_return fail(std::move(checked.error()));
   if (auto admitted = committer_.admit(); !admitted) co_return fail(std::move(admitted.error()));
   if (!stager_.uses_reserve) committer_.space().wait_for_flush();
-  if (!committer_.space().disk().is_full()) {
-    BatchResult result(batch);
-    const Result<bool> written = write_step({batch, step_order(batch), guard, deadline}, result);
-    if (!written) co_return fail(written.error());
-    if (*written) {
-      stager_.reserve.reset();
-      note_pops(batch);
-      outcomes_.add(result);
-      co_return result;
-    }
-  }
-  Result<BatchResult> result = write_in_reserve(batch, guard, deadline);
+  eviction_.prepare();
+  Result<BatchResult> result = write_now(batch, guard, deadline);
   note_pops(batch);
-  if (result) outcomes_.add(*result);
+  if (!result) co_return result;
+  outcomes_.add(*result);
+  eviction_.keep_up();
   co_return result;
 }
 
-Result<bool> RecordWriter::write_step(const StepRequest& request, BatchResult& result) {
+Result<BatchResult> RecordWriter::write_now(const Batch& batch, ApplyGuard guard, Deadline deadline) {
+  if (committer_.space().disk().is_full()) return write_in_reserve(batch, guard, deadline);
+  BatchResult result(batch);
+  const Result<StepEnd> end = write_step({batch, step_order(batch), guard, deadline}, result);
+  if (!end) return fail(end.error());
+  if (*end == StepEnd::lacks_room) return write_in_reserve(batch, guard, deadline);
+  stager_.reserve.reset();
+  if (*end == StepEnd::exceeds_limit) return write_singly(batch, guard, deadline);
+  return result;
+}
+
+Result<RecordWriter::StepEnd> RecordWriter::write_step(const StepRequest& request, BatchResult& result) {
   if (auto ready = stager_.begin(); !ready) return fail(std::move(ready.error()));
   stager_.uses_reserve = reserve_pass_ != nullptr;
   const MonotonicTime begun = time_.now();
@@ -141,30 +145,50 @@ Result<bool> RecordWriter::write_step(const StepRequest& request, BatchResult& r
     return fail(source.failure.value_or(Error{ErrorCode::internal, "a full read was incomplete"}));
   }
   if (stager_.uses_reserve && !step.has_transactions()) reserve_pass_->judge_deletes(request.items, step.workspace());
-  if (stager_.uses_reserve && reserve_pass_->is_dropped()) return false;
-  const std::span<const RemovedRange> removed = step.workspace().removed_ranges();
+  if (stager_.uses_reserve && reserve_pass_->is_dropped()) return StepEnd::lacks_room;
+  // A full disk has rules of its own for what may be added.
+  if (!stage_changes(step.workspace(), now_ms) && !stager_.uses_reserve) return StepEnd::exceeds_limit;
+  if (!stager_.uses_reserve) stage_overwrites(request, result, now_ms);
+  if (!claim_room()) return StepEnd::lacks_room;
+  stager_.charge_sweep();
+  committer_.batch().in_progress = std::move(in_progress);
+  if (auto committed = commit(request, result); !committed) return fail(std::move(committed.error()));
+  source.trust_checked_pages(step.workspace());
+  step.name_used_keys(result);
+  // So watches know all deletes of a small range before the answer.
+  if (!step.workspace().removed_ranges().empty()) burial_.bury_some();
+  return StepEnd::written;
+}
+
+bool RecordWriter::stage_changes(Workspace& workspace, std::uint64_t now_ms) {
+  const KeyCount total_before = stager_.tally.total();
+  const std::span<const RemovedRange> removed = workspace.removed_ranges();
   if (!removed.empty()) {
     stager_.removals.add(removed);
     stager_.stage_removals();
+    stager_.tally.note_removed(removed);
   }
-  step.workspace().for_each_slot([this, now_ms](const Slot& slot) {
-    if (slot.changed) stager_.stage_write(slot.key->text(), *slot.record, slot.bytes(), before_[slot.index], now_ms);
+  std::uint64_t largest_bytes = 0;
+  workspace.for_each_slot([&](const Slot& slot) {
+    if (!slot.changed) return;
+    const std::string& key = slot.key->text();
+    Before& before = before_[slot.index];
+    const auto flushes_it = [&key](const RemovedRange& one) {
+      return one.keys.contains(key) && database_flushed_by(one.keys);
+    };
+    if (std::ranges::any_of(removed, flushes_it)) before.weight = {};
+    stager_.stage_write(key, *slot.record, slot.bytes(), before, now_ms);
+    if (!eviction_.is_on() || !stager_.tally.covers(key)) return;
+    const std::uint64_t bytes = weight_of(key, *slot.record, slot.bytes()).bytes;
+    if (bytes > before.weight.bytes) largest_bytes = std::max(largest_bytes, bytes);
   });
-  stager_.stage_pages(step.workspace(), now_ms);
-  if (!stager_.uses_reserve) stage_overwrites(request, result, now_ms);
-  if (!claim_room()) return false;
-  stager_.charge_sweep();
-  committer_.batch().in_progress = std::move(in_progress);
-  if (auto committed = commit(request.batch, result); !committed) return fail(std::move(committed.error()));
-  source.trust_checked_pages(step.workspace());
-  step.name_used_keys(result);
-  if (!removed.empty()) burial_.bury_some();  // So watches know all deletes of a small range before the answer.
-  return true;
+  stager_.stage_pages(workspace, now_ms);
+  return !eviction_.is_on() || eviction_.has_room(total_before, largest_bytes);
 }
 
-Result<void> RecordWriter::commit(const Batch& batch, BatchResult& result) {
+Result<void> RecordWriter::commit(const StepRequest& request, BatchResult& result) {
   result.sync_time = committer_.sync_time();
-  if (!batch.takes_ticket || stager_.uses_reserve) return committer_.commit();
+  if (!request.batch.takes_ticket || !request.may_defer || stager_.uses_reserve) return committer_.commit();
   Result<CommitTicket> ticket = committer_.commit_later();
   if (!ticket) return fail(std::move(ticket.error()));
   result.ticket = std::move(*ticket);
@@ -185,6 +209,10 @@ Result<void> RecordWriter::load(WriteStep& step, std::size_t bytes_max) {
 }
 
 std::optional<Tick> RecordWriter::allow_blind_write(std::string_view key, std::uint64_t now_ms) noexcept {
+  if (stager_.tally.covers(key)) {
+    stager_.tally.note_extra_read();
+    return std::nullopt;
+  }
   return stager_.removals.number_for(key) == 0 ? stager_.stored_keys.allow_blind_write(key, now_ms) : std::nullopt;
 }
 
@@ -284,6 +312,10 @@ void RecordWriter::take(WriteStep::Load load, std::string_view stored, std::size
     head = StoredRecord{std::move(*tombstone), {}};
   }
   before_[slot.index] = Before(slot.key->text(), *head);
+  before_[slot.index].weight = stager_.tally.weigh(slot.key->text(), *head);
+  if (RecentUses& uses = committer_.uses(); uses.is_on() && !head->record.tombstone) {
+    uses.note(slot.key->text(), time_.wall_ms());
+  }
   if (stager_.uses_reserve) reserve_pass_->meter().note_stored(slot, head->record, head->value);
   slot.is_expiry_announced = stager_.is_expiry_announced(slot.key->text(), head->record);
   slot.record = std::move(head->record);

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "adapters/common/store_rules.h"
+#include "adapters/rocksdb/limit/eviction.h"
 #include "adapters/rocksdb/sweep/burial.h"
 #include "adapters/rocksdb/write/reserve_pass.h"
 #include "adapters/rocksdb/write/stager.h"
@@ -19,8 +20,8 @@ namespace armazem::rocks {
 class RecordWriter {
  public:
   // The references must outlive the writer.
-  RecordWriter(Committer& committer, Stager& stager, Burial& burial, BatchClock& batch_clock, const TimeSource& time,
-               const RocksdbOptions& options);
+  RecordWriter(Committer& committer, Stager& stager, Burial& burial, Eviction& eviction, BatchClock& batch_clock,
+               const TimeSource& time, const RocksdbOptions& options);
 
   // As in ports/store.h.
   Task<Result<BatchResult>> write(Batch batch, ApplyGuard guard, Deadline deadline);
@@ -31,12 +32,17 @@ class RecordWriter {
     std::span<const std::uint32_t> items;
     ApplyGuard guard;
     Deadline deadline;
+    bool may_defer = true;
   };
+  // Unless it is written, a step has had no effect.
+  enum class StepEnd : std::uint8_t { written, lacks_room, exceeds_limit };
   class Source;
 
-  // Returns false if the disk has no room for it. Then it has had no effect.
-  [[nodiscard]] Result<bool> write_step(const StepRequest& request, BatchResult& result);
-  [[nodiscard]] Result<void> commit(const Batch& batch, BatchResult& result);
+  [[nodiscard]] Result<BatchResult> write_now(const Batch& batch, ApplyGuard guard, Deadline deadline);
+  [[nodiscard]] Result<StepEnd> write_step(const StepRequest& request, BatchResult& result);
+  // Returns false if that exceeds the limit on the data.
+  [[nodiscard]] bool stage_changes(Workspace& workspace, std::uint64_t now_ms);
+  [[nodiscard]] Result<void> commit(const StepRequest& request, BatchResult& result);
   [[nodiscard]] Result<void> load(WriteStep& step, std::size_t bytes_max);
   // Returns the bound for the key's version, or nullopt if its record must be read.
   [[nodiscard]] std::optional<Tick> allow_blind_write(std::string_view key, std::uint64_t now_ms) noexcept;
@@ -46,6 +52,9 @@ class RecordWriter {
   [[nodiscard]] Result<void> load(std::span<const WriteStep::Load> loads, std::size_t& room);
   [[nodiscard]] Result<void> load(WriteStep::Load one, std::size_t& room);
   void take(WriteStep::Load load, std::string_view stored, std::size_t& room);
+
+  // This is in limit_writes.cc.
+  [[nodiscard]] Result<BatchResult> write_singly(const Batch& batch, ApplyGuard guard, Deadline deadline);
 
   // These are in reserve_writes.cc.
   [[nodiscard]] Result<BatchResult> write_in_reserve(const Batch& batch, ApplyGuard guard, Deadline deadline);
@@ -59,6 +68,7 @@ class RecordWriter {
   Committer& committer_;
   Stager& stager_;
   Burial& burial_;
+  Eviction& eviction_;
   BatchClock& batch_clock_;
   const TimeSource& time_;
   const bool checks_absent_keys_;

@@ -56,7 +56,8 @@ Result<bool> RecordWriter::write_admitted(StepRequest request, BatchResult& resu
     const ReserveRules::Sums sums_before = rules.sums;
     ReservePass pass(committer_.space(), rules, request.batch, result, request.deadline, time_.now());
     reserve_pass_ = &pass;
-    Result<bool> written = write_step(request, result);
+    const Result<StepEnd> end = write_step(request, result);
+    Result<bool> written = end ? Result<bool>(*end == StepEnd::written) : fail(end.error());
     reserve_pass_ = nullptr;
     if (!written || !*written) rules.sums = sums_before;
     report_paused_pops(pass.refused_pops());

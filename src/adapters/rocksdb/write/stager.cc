@@ -29,6 +29,7 @@ Before::Before(std::string_view key, const StoredRecord& stored) noexcept
 
 Stager::Stager(Committer& committer, const TimeSource& time, const RocksdbOptions& options)
     : stored_keys(committer, options.key_filter_bytes != 0 ? options.key_filter_bytes : options.block_cache_bytes / 8),
+      tally(committer, removals),
       reserve(options.reserve_bytes),
       committer_(committer),
       time_(time),
@@ -42,6 +43,7 @@ Result<void> Stager::load_removals() {
 }
 
 Result<void> Stager::begin() {
+  tally.settle();
   committer_.begin();
   stored_keys.look_after();
   return load_removals();
@@ -70,6 +72,7 @@ bool Stager::is_expiry_announced(std::string_view key, const Record& record) con
 void Stager::stage_write(std::string_view key, const Record& record, std::string_view bytes, const Before& before,
                          std::uint64_t now_ms) {
   batch().garbage_bytes += before.value_bytes - std::min(before.value_bytes, bytes.size());
+  if (tally.covers(key)) tally.replace(key, before.weight, weight_of(key, record, bytes));
   // No import or repeated request can name an internal key, so it needs no tombstone.
   if (record.tombstone && Key::is_internal(key)) return stage_internal_deletion(key, before);
   const std::optional<std::uint64_t> place = indexed_place_of(key, record);
@@ -176,10 +179,16 @@ void Stager::stage_removals() {
   stage_record(range_removals_key, record, removals.encode());
 }
 
-void Stager::bury(std::string_view key, const StoredRecord& hidden, const Record& tombstone) {
-  const Record& record = hidden.record;
+// One batch can meet a stored value twice: when it opens a key again, or when a wrong clock has left two entries of the index.
+void Stager::note_end(std::string_view key, const Weight& weight) {
+  if (weight.bytes > 0 && !batch().operations.has_touched(key)) tally.replace(key, weight, {});
+}
+
+void Stager::bury(std::string_view key, const StoredRecord& stored, const Record& tombstone, Cause cause) {
+  const Record& record = stored.record;
   const std::uint64_t now_ms = time_.wall_ms();
-  stage_write(key, tombstone, {}, Before(key, hidden), now_ms);
+  note_end(key, tally.weigh(key, stored));
+  stage_write(key, tombstone, {}, Before(key, stored), now_ms);
   for (const Key& root : root_pages_of(record.value)) {
     stage_place(root.text(), place_of_dropped_page(now_ms));
     ++entries_added_;
@@ -187,7 +196,7 @@ void Stager::bury(std::string_view key, const StoredRecord& hidden, const Record
   if (record.expires_at_ms && tombstone.history.entries().back().effect == Effect::nothing_to_delete) {
     if (!is_expiry_announced(key, record)) batch().add_expiry(key, record.version, *record.expires_at_ms);
   } else {
-    batch().add_change(key, tombstone, {});
+    batch().add_change(key, tombstone, {}, cause);
   }
 }
 

@@ -10,6 +10,7 @@
 #include <string>
 
 #include "adapters/rocksdb/commit/committer.h"
+#include "adapters/rocksdb/limit/key_tally.h"
 #include "adapters/rocksdb/record_codec.h"
 #include "adapters/rocksdb/sweep/sweep_debt.h"
 #include "adapters/rocksdb/write/reserve_rules.h"
@@ -25,6 +26,7 @@ struct Before {
   std::optional<std::uint64_t> place;
   std::uint64_t lead_ms = 0;
   std::size_t value_bytes = 0;
+  Weight weight;  // The caller sets it, with KeyTally::weigh.
 };
 
 class Stager {
@@ -44,25 +46,28 @@ class Stager {
   // Returns whether the sweep has announced the expiry of this stored value.
   [[nodiscard]] bool is_expiry_announced(std::string_view key, const Record& record) const;
 
-  // These keep the index right.
+  // These keep the index and the tally right.
   void stage_write(std::string_view key, const Record& record, std::string_view bytes, const Before& before,
                    std::uint64_t now_ms);
   void stage_internal_deletion(std::string_view key, const Before& before);
   void stage_pages(Workspace& workspace, std::uint64_t now_ms);
-  // Turns a record that a removed range hides into its tombstone.
-  void bury(std::string_view key, const StoredRecord& hidden, const Record& tombstone);
+  // Turns a record that is evicted, or that a removed range hides, into its tombstone.
+  void bury(std::string_view key, const StoredRecord& stored, const Record& tombstone, Cause cause = Cause::client);
   // Call it before the commit, so that the sweep keeps up with the entries that these have added.
   void charge_sweep() noexcept { sweep_debt.add_batch(std::exchange(entries_added_, 0)); }
 
-  // These leave the index to the caller.
+  // These leave both to the caller.
   void stage_record(std::string_view key, const Record& record, std::string_view bytes, std::uint64_t lead_ms = 0);
   void stage_removal(std::string_view key);
   void stage_place(std::string_view key, std::uint64_t place);
+  // Takes a value out of the tally. Call it before its end is staged.
+  void note_end(std::string_view key, const Weight& weight);
   // Stages the value of `removals`.
   void stage_removals();
 
   StoredKeys stored_keys;
   RangeRemovals removals;  // It includes what the batch that is being staged does.
+  KeyTally tally;
   // By lane: no entry of the index lies before this one. Otherwise each sweep would step over all that earlier ones
   // deleted.
   std::array<std::string, 3> sweep_from;

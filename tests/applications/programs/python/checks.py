@@ -176,7 +176,23 @@ def check_flask_limiter(strategy):
     assert browser.get("/?user=ana").status_code == 200
 
 
+def check_django_through_evictions():
+    """The server holds about a thousand of these pages."""
+    backend = {"BACKEND": "django.core.cache.backends.redis.RedisCache", "LOCATION": f"{URL}/1"}
+    settings.configure(SECRET_KEY=PREFIX, CACHES={"default": backend})
+    django.setup()
+    cache.set("visits", 0)
+    for number in range(5000):
+        page = str(number).ljust(1000)
+        assert cache.get_or_set(f"page{number}", page) == page
+        assert cache.incr("visits") == number + 1
+    assert cache.get("page0") is None
+    cache.clear()
+    assert cache.get("visits") is None
+
+
 CHECKS = {
+    "django-through-evictions": check_django_through_evictions,
     "redis-py-resp2": lambda: check_client(2),
     "redis-py-resp3": lambda: check_client(3),
     "redis-py-lock": check_lock,

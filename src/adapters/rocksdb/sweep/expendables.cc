@@ -1,10 +1,10 @@
-#include "adapters/rocksdb/sweep/eviction.h"
+#include "adapters/rocksdb/sweep/expendables.h"
 
 #include <array>
-#include <memory>
 #include <string_view>
 #include <utility>
 
+#include "adapters/rocksdb/sweep/slice.h"
 #include "io/log.h"
 
 namespace armazem::rocks {
@@ -16,10 +16,7 @@ constexpr std::uint64_t expendable_bytes_min = std::uint64_t{1} << 20;
 constexpr std::uint64_t expendable_after_ms = 60'000;
 constexpr std::chrono::seconds pause_between_rounds{5};
 constexpr std::chrono::hours round_warning_interval{1};
-// Writes wait for a slice, which takes about ten milliseconds with these limits.
-constexpr std::size_t evicted_records_max = 4'096;
-constexpr std::size_t evicted_bytes_max = std::size_t{8} << 20;
-constexpr std::uint64_t passed_deletions_max = 50'000;
+constexpr std::chrono::milliseconds expendables_slice_time{10};
 
 KeyRange range_of_kind(std::string_view kind) {
   KeyRange range{Key::internal(kind).text(), Key::internal(kind).text()};
@@ -30,7 +27,7 @@ KeyRange range_of_kind(std::string_view kind) {
 }  // namespace
 
 // A failure loses nothing, and the next round tries again.
-bool Eviction::evict_some() {
+bool Expendables::evict_some() {
   if (!committer_.space().disk().is_full()) {
     ranges_.clear();
     return false;
@@ -47,7 +44,7 @@ bool Eviction::evict_some() {
   return !ranges_.empty();
 }
 
-void Eviction::begin_round() {
+void Expendables::begin_round() {
   next_round_at_ = time_.now() + pause_between_rounds;
   const Engine& engine = *committer_.drained().engine();
   for (const std::string_view kind : expendable_kinds) {
@@ -62,35 +59,19 @@ void Eviction::begin_round() {
   log::warn("the disk is full, so receipts, cursors or times of polls are kept for only a minute");
 }
 
-Result<std::optional<std::string>> Eviction::evict_slice(const KeyRange& range) {
+Result<std::optional<std::string>> Expendables::evict_slice(const KeyRange& range) {
   if (auto begun = stager_.begin_clean_up(); !begun) return fail(std::move(begun.error()));
-  const rocksdb::Slice end(range.end);
-  rocksdb::ReadOptions read;
-  read.fill_cache = false;
-  read.iterate_upper_bound = &end;
-  read.max_skippable_internal_keys = passed_deletions_max;
-  const FixedMoment moment = committer_.fix(TablePart::keys);
-  const std::unique_ptr<rocksdb::Iterator> at = moment.iterate(records_at, read);
   const std::uint64_t now_ms = time_.wall_ms();
-  std::size_t records = 0;
-  std::size_t read_bytes = 0;
   std::uint64_t freed_bytes = 0;
-  for (at->Seek(range.first); at->Valid() && records < evicted_records_max && read_bytes < evicted_bytes_max;
-       at->Next(), ++records) {
-    read_bytes += at->value().size();
-    const Result<StoredRecord> stored = decode_head(at->value().ToStringView());
-    if (!stored || stored->record.version.ms() + expendable_after_ms > now_ms) continue;
-    const std::string_view key = at->key().ToStringView();
-    stager_.stage_internal_deletion(key, Before(key, *stored));
-    committer_.batch().garbage_bytes += stored->value.size();
-    freed_bytes += key.size() + stored->value.size();
-  }
-  std::optional<std::string> rest;
-  if (at->Valid()) rest = at->key().ToString();
-  // After too many deleted keys, the iterator names the last one that it has passed.
-  const rocksdb::Status status =
-      at->status().IsIncomplete() ? at->GetProperty("rocksdb.iterator.internal-key", &rest.emplace()) : at->status();
-  if (!status.ok()) return fail(to_error(status, "reading the server's own records"));
+  const auto remove_if_old = [&](std::string_view key, const StoredRecord& stored) {
+    if (stored.record.version.ms() + expendable_after_ms > now_ms) return true;
+    stager_.stage_internal_deletion(key, Before(key, stored));
+    committer_.batch().garbage_bytes += stored.value.size();
+    freed_bytes += key.size() + stored.value.size();
+    return true;
+  };
+  Result<std::optional<std::string>> rest = walk_slice(committer_, range, expendables_slice_time, remove_if_old);
+  if (!rest) return rest;
   if (auto committed = stager_.commit_clean_up(freed_bytes); !committed) return fail(std::move(committed.error()));
   return rest;
 }

@@ -16,10 +16,10 @@
 
 namespace armazem::rocks {
 
-class Eviction {
+class Expendables {
  public:
   // All must outlive it.
-  Eviction(Committer& committer, Stager& stager, const TimeSource& time) noexcept
+  Expendables(Committer& committer, Stager& stager, const TimeSource& time) noexcept
       : committer_(committer), stager_(stager), time_(time) {}
 
   // Call it after a slice of the sweep has succeeded. Returns true if it should be called again at once.
