@@ -131,7 +131,7 @@ PAIRS = {"a": "1,5", "b": "x y"}
         ('"Name","Value"\n"a","1,5"\n"b","x y"\n', PAIRS, ""),
         ('key, value\na, "1,5"\nb , x y\n', PAIRS, ""),
         ('#TYPE System.Object\n"Key","Value"\n"a","1,5"\n"b","x y"\n', PAIRS, "line 1: the text above"),
-        ("Settings;\nSaved;today\n;\nKey;Value\na;1,5\nb;x y\n", PAIRS, "line 1: the text above"),
+        ("Settings;\nSaved today;\n;\nKey;Value\na;1,5\nb;x y\n", PAIRS, "line 1: the text above"),
         ("key;value;note\na;1,5;\nb;x y\n", PAIRS, ""),
         ("key;value\na;1,5\nkey;value\nb;x y\n", PAIRS, "line 3: a repeated header"),
         ('key,value\r\na,"x\r\n\ny"\r\nb,5" disk\r\nc, x \r\n', {"a": "x\r\n\ny", "b": '5" disk', "c": " x "}, ""),

@@ -274,5 +274,5 @@ def test_a_store_that_refuses_writes_fails_neither_silently(database, filled):
     assert_error(redis("FLUSHDB"), "ERR some keys may be left")
     until(lambda: any("a flush has stopped" in line["msg"] for line in log_lines(server)), 30, "the warning")
     database.sql(FULL_DISK)
-    assert_error(redis("SCAN", 6144), "LOADING")
-    assert_error(redis("FLUSHDB"), "LOADING")
+    assert_error(redis("SCAN", 6144), "TRYAGAIN")
+    assert_error(redis("FLUSHDB"), "TRYAGAIN")
