@@ -20,6 +20,7 @@
 
 #include "adapters/rocksdb/block_cache.h"
 #include "adapters/rocksdb/compaction_room.h"
+#include "adapters/rocksdb/deleted_runs.h"
 #include "adapters/rocksdb/families.h"
 #include "adapters/rocksdb/held_snapshots.h"
 #include "adapters/rocksdb/limit/recent_uses.h"
@@ -116,6 +117,7 @@ struct Engine {
   mutable RecentUses uses;
   mutable TombstoneFilter tombstone_filter;
   mutable HeldSnapshots snapshots;
+  mutable DeletedRuns deleted_runs;
   mutable Mutex unlogged_writes;  // They take turns anyway, but a sanitizer cannot see that within RocksDB.
   // From this position on, no removed range hides a record, so reads need not look for one. The writer sets it.
   static constexpr std::uint64_t not_yet = ~std::uint64_t{0};

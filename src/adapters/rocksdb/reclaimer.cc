@@ -21,6 +21,7 @@ constexpr std::uint64_t short_log_bytes = std::uint64_t{8} << 20;
 constexpr std::uint64_t shortest_log_bytes = std::uint64_t{1} << 20;
 constexpr std::uint64_t small_compaction_bytes = std::uint64_t{16} << 20;  // It must fit what is left of the reserve.
 constexpr std::uint64_t merged_bytes_max = std::uint64_t{16} << 20;  // All writes wait for a merge.
+constexpr std::uint64_t range_margin_bytes = std::uint64_t{256} << 20;  // Its tables reach beyond a compacted range.
 // RocksDB slows all writes down when 20 flushed tables wait for a compaction, and stops them at 36.
 constexpr std::size_t merged_from_tables = 12;
 constexpr std::size_t waiting_tables_max = 30;
@@ -121,7 +122,7 @@ void Reclaimer::tick() {
   if (!limit_waiting_tables() || is_compacting_) return;
   const bool compacts = is_worth_compacting(is_quiet);
   if (is_worth_evicting() && !(compacts && has_just_evicted_)) return begin_eviction();
-  if (!compacts) return;
+  if (!compacts) return compact_deleted_run();
   has_just_evicted_ = false;
   if (logged_bytes_ >= short_log_bytes || disk_.is_full()) checkpoint();
   garbage_bytes_ = written_bytes_ = 0;
@@ -262,6 +263,33 @@ void Reclaimer::merge_newest_tables(FamilyIndex family) {
 bool Reclaimer::holds_merged_tables() const {
   const auto exists = [](const std::string& path) { return ::access(path.c_str(), F_OK) == 0; };
   return engine_.compactions->has_given_up() && std::ranges::any_of(merged_paths_, exists);
+}
+
+void Reclaimer::compact_deleted_run() {
+  if (time_.now() < compacts_range_again_at_.load()) return;
+  if (std::optional<KeyRange> range = engine_.deleted_runs.take()) {
+    begin_in_background([this, range = std::move(*range)] { compact_range(range); });
+  }
+}
+
+// It works at most a tenth of the time, because an old snapshot can keep the markers, and new ones may come all the time.
+void Reclaimer::compact_range(const KeyRange& range) {
+  constexpr int rest_per_work = 9;
+  const MonotonicTime begun = time_.now();
+  const rocksdb::Range keys(range.first, range.end);
+  std::uint64_t bytes = 0;
+  const bool has_room = engine_.db->GetApproximateSizes(engine_.records(), &keys, 1, &bytes).ok() &&
+                        disk_.has_spare(bytes + range_margin_bytes);
+  if (has_room && engine_.flush({records_at}).ok()) {
+    rocksdb::CompactRangeOptions options;
+    options.exclusive_manual_compaction = false;
+    options.canceled = &is_cancelled_;
+    options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+    engine_.db->CompactRange(options, engine_.records(), &keys.start, &keys.limit).PermitUncheckedError();
+  }
+  const MonotonicTime now = time_.now();
+  compacts_range_again_at_ =
+      now + std::max<MonotonicClock::duration>(rest_per_work * (now - begun), short_compaction_pause);
 }
 
 void Reclaimer::begin_in_background(std::function<void()> work) {

@@ -1,6 +1,7 @@
 // Frees the space of deleted data. RocksDB alone does that only while writes keep coming (docs/design/full-disk.md).
 //
-// It compacts when enough was deleted, which also removes the markers of deleted keys that lists would step over. When
+// It compacts when enough was deleted, which also removes the markers of deleted keys that lists would step over. In a
+// large store that may take long, so it also compacts a range in which a list has met many (deleted_runs.h). When
 // the disk is nearly full, it keeps the log short, and compactions small. It then also
 // evicts the older half of the tombstones, again and again, until there is room or they are few.
 //
@@ -50,11 +51,13 @@ class Reclaimer {
   [[nodiscard]] bool is_room_short() const;
   [[nodiscard]] bool is_worth_evicting() const;
   void begin_eviction();
+  void compact_deleted_run();
   void begin_in_background(std::function<void()> work);
 
   // These run on its thread.
   void evict_tombstones();
   void compact(FamilyIndex family);
+  void compact_range(const KeyRange& range);
   bool push_tables_down(FamilyIndex family);
 
   const Engine& engine_;
@@ -79,6 +82,7 @@ class Reclaimer {
   MonotonicTime warns_again_at_ = MonotonicTime::min();
 
   std::atomic<MonotonicTime> evicts_again_at_{MonotonicTime::min()};
+  std::atomic<MonotonicTime> compacts_range_again_at_{MonotonicTime::min()};
   std::atomic<std::uint64_t> evicted_before_ms_{0};
   std::atomic<bool> is_compacting_{false};
   std::atomic<bool> is_cancelled_{false};

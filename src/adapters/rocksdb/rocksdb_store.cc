@@ -94,6 +94,12 @@ bool may_be_renewed(const Result<Snapshot>& found, ReadTime time) noexcept {
   return found && std::ranges::any_of(found->records, in_doubt);
 }
 
+KeyRange range_of(const ScanRequest& request, const ScanPage& page) {
+  KeyRange range = key_range(request);
+  if (page.next_after && !page.next_after->empty()) range.end = *page.next_after + '\0';
+  return range;
+}
+
 // What became of a transaction that only reads.
 struct ReadOutcome {
   Ending ending = Ending::postponed;  // That means that it needs a reader thread.
@@ -187,7 +193,12 @@ class EmbeddedStore final : public RocksdbStore {
     const std::uint64_t batch_ms = batch_clock_.batch_ms();
     bool in_doubt = false;
     const auto read = [&](const Engine& engine) {
-      return scan_page(engine, request, batch_ms, in_doubt, engine.write_back->fix(TablePart::keys));
+      const FixedMoment moment = engine.write_back->fix(TablePart::keys);
+      const MarkerCount markers;
+      Result<ScanPage> found = scan_page(engine, request, batch_ms, in_doubt, moment);
+      passed_deletes_.add(markers.value());
+      if (found && markers.value() >= DeletedRuns::markers_min) engine.deleted_runs.note(range_of(request, *found));
+      return found;
     };
     Result<ScanPage> page = co_await on_reader(deadline, read);
     if (!page || !in_doubt) co_return page;
@@ -393,6 +404,7 @@ class EmbeddedStore final : public RocksdbStore {
   Counter get_misses_{"armazem_store_get_misses_total", "Reads by key that found no record."};
   Counter reads_handed_over_{"armazem_store_reads_handed_over_total", "Reads that had to go to a reader thread."};
   Counter reads_refused_{"armazem_store_reads_refused_total", "Reads refused because too many were waiting."};
+  Counter passed_deletes_{"armazem_store_passed_deletes_total", "Deleted keys that lists have stepped over."};
   Reading cache_bytes_{
       "armazem_store_block_cache_bytes", "Memory used by the block cache, write buffers included.",
       of_engine([](const Engine& engine) { return engine.blocks->cache()->GetUsage() + engine.table->bytes(); })};
