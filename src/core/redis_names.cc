@@ -66,6 +66,7 @@ std::string redis_name_of_key(int database, std::string_view key) {
   key.remove_prefix(redis_database_prefix(database).size());
   std::string name;
   if (key == empty_name) return name;
+  if (!key.contains(last_plane_lead.front())) return std::string(key);
   while (!key.empty()) {
     const bool is_escape = key >= first_escape && key < database_mark && key.size() >= first_escape.size();
     if (is_escape) {

@@ -13,6 +13,7 @@ namespace {
 
 // One page looks at this many records, also if they have expired. That takes some milliseconds.
 constexpr std::size_t scanned_max = 10'000;
+constexpr std::size_t few_entries = 16;  // A page with more will probably be full.
 // An event loop loads and checks this many pages in about a millisecond.
 constexpr std::size_t loads_on_loop_max = 384;
 
@@ -159,7 +160,8 @@ Result<ScanPage> scan_range(const Engine& engine, const ScanRequest& request, co
     // Checked before an entry and not after it, so that the last page knows that it is the last.
     if (scanned > 0 && page.read_bytes >= request.read_bytes_max) return page;
     if (page.entries.size() == request.limit || bytes >= request.bytes_max || scanned == scanned_max) return page;
-    page.next_after = at->key().ToString();
+    if (!page.next_after) page.next_after.emplace();
+    page.next_after->assign(at->key().ToStringView());
     auto stored = decode_head(at->value().ToStringView());
     if (!stored) return fail(std::move(stored.error()));
     if (removals.hides(*page.next_after, *stored)) continue;
@@ -169,7 +171,8 @@ Result<ScanPage> scan_range(const Engine& engine, const ScanRequest& request, co
     if (!key) return fail(ErrorCode::data_damaged, "stored key: " + key.error().message);
     if (!request.keys_only) stored->record.value.bytes = stored->value;
     bytes += key->text().size() + stored->record.value.bytes.size();
-    page.entries.push_back({std::move(*key), std::move(stored->record), stored->value.size()});
+    if (page.entries.size() == few_entries) page.entries.reserve(request.limit);
+    page.entries.emplace_back(std::move(*key), std::move(stored->record), stored->value.size());
   }
   if (!at->status().ok()) return fail(to_error(at->status(), "scanning records"));
   page.next_after.reset();

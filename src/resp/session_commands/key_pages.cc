@@ -42,6 +42,7 @@ Task<Result<std::vector<KeyPages::Found>>> KeyPages::next(std::string_view patte
   go_on_after(std::move(page->next_after).value_or(end_of_prefix(request_.prefix)));
   looked_at_ += page->entries.size();
   std::vector<Found> found;
+  found.reserve(page->entries.size());
   std::size_t work = 0;
   for (ScanEntry& entry : page->entries) {
     if (!is_in_redis_database(options_.database, entry.key.text())) break;
