@@ -189,11 +189,11 @@ Task<void> FetchedRows::fetch_listings(PgConnection& connection, KeyQuery query,
     const ScanRequest request = scan_request_of(query);
     const std::vector<std::string> texts = scan_parameters(request, key_range(query), rows_to_scan(request));
     const std::vector<std::string_view> parameters(texts.begin(), texts.end());
-    connection.send(sql::scan_rows, parameters);
+    connection.send(scan_statement(request), parameters);
     PgReply reply = co_await connection.finish(deadline);
     round.failure = std::move(reply.failure);
     if (round.failure) co_return;
-    const Result<ScanPage> page = decode_scan_page(reply.results.back(), rows_to_scan(request));
+    const Result<ScanPage> page = decode_scan_page(reply.results.back(), request, rows_to_scan(request));
     if (!page) {
       listings_.emplace(std::pair(query.prefix, query.after), KeyListing{.is_damaged = true});
       co_return;

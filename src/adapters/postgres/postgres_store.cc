@@ -122,8 +122,8 @@ Task<Result<ScanPage>> read_page(PgPool& pool, ScanRequest request, Deadline dea
   std::size_t rows_max = rows_to_scan(request);
   PgErrorKind failure = PgErrorKind::unknown;
   const auto scan = [&] {
-    return pool.read(sql::scan_rows, scan_parameters(request, key_range(request), rows_max), deadline, &failure,
-                     PgUse::current_data);
+    return pool.read(scan_statement(request), scan_parameters(request, key_range(request), rows_max), deadline,
+                     &failure, PgUse::current_data);
   };
   Result<PgResult> rows = co_await scan();
   // CockroachDB reads whole rows, so large values can exceed its memory for statements.
@@ -133,7 +133,7 @@ Task<Result<ScanPage>> read_page(PgPool& pool, ScanRequest request, Deadline dea
     rows = co_await scan();
   }
   if (!rows) co_return fail(rows.error());
-  co_return decode_scan_page(*rows, rows_max);
+  co_return decode_scan_page(*rows, request, rows_max);
 }
 
 // Drops the oldest changes, a bounded number in one step. Returns whether there are more to drop.

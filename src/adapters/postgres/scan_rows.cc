@@ -12,20 +12,26 @@ std::size_t rows_to_scan(const ScanRequest& request) noexcept {
   return request.limit + extra_rows;
 }
 
-std::vector<std::string> scan_parameters(const ScanRequest& request, KeyRange range, std::size_t rows_max) {
-  return {std::move(range.first),
-          std::move(range.end),
-          pg_bigint(rows_max),
-          pg_bigint(request.now_ms),
-          pg_bigint(request.limit),
-          pg_bigint(std::max<std::size_t>(request.bytes_max, 1)),
-          std::string(1, request.keys_only ? '\0' : '\1')};
+const PgStatement& scan_statement(const ScanRequest& request) noexcept {
+  return request.keys_only ? sql::scan_keys : sql::scan_rows;
 }
 
-Result<ScanPage> decode_scan_page(const PgResult& rows, std::size_t rows_max) {
+std::vector<std::string> scan_parameters(const ScanRequest& request, KeyRange range, std::size_t rows_max) {
+  std::vector<std::string> parameters{std::move(range.first), std::move(range.end), pg_bigint(rows_max),
+                                      pg_bigint(request.now_ms)};
+  if (request.keys_only) return parameters;
+  parameters.push_back(pg_bigint(request.limit));
+  parameters.push_back(pg_bigint(std::max<std::size_t>(request.bytes_max, 1)));
+  return parameters;
+}
+
+Result<ScanPage> decode_scan_page(const PgResult& rows, const ScanRequest& request, std::size_t rows_max) {
   enum ScanColumn : std::uint8_t { is_live = RecordColumn::others, rows_seen, value_bytes };
   ScanPage page;
+  page.entries.reserve(std::min(static_cast<std::size_t>(rows.rows()), request.limit));
+  std::size_t key_bytes = 0;
   for (int row = 0; row < rows.rows(); ++row) {
+    if (page.entries.size() == request.limit || key_bytes >= std::max<std::size_t>(request.bytes_max, 1)) return page;
     Result<Key> name = listed_key(std::string(rows.bytes(row, RecordColumn::key)));
     if (!name) return fail(ErrorCode::data_damaged, "stored row: wrong key");
     page.next_after = name->text();
@@ -35,6 +41,7 @@ Result<ScanPage> decode_scan_page(const PgResult& rows, std::size_t rows_max) {
     }
     Result<Record> record = decode_record(rows, row);
     if (!record) return fail(std::move(record.error()));
+    key_bytes += name->text().size();
     page.entries.push_back({std::move(*name), std::move(*record), rows.integer(row, ScanColumn::value_bytes)});
   }
   const auto taken = static_cast<std::size_t>(rows.rows());

@@ -240,24 +240,29 @@ SQL(get_rows_within,
     "FROM unnest($1::bytea[], $2::boolean[]) WITH ORDINALITY AS w (key, wanted, n) "
     "JOIN armazem_records AS r ON r.key = w.key");
 
-// $1 <= key < $2; $3: rows to look at; $4: now; $5: entries wanted; $6: bytes wanted; $7: whether with values. The
-// server cuts the page, because rows may be large. Dead rows come without a value, so that the cursor can move past
-// them. `looked_at` distinguishes a cut page from the end of the range.
-// Without $7, PostgreSQL reads nothing from TOAST, not even for the sizes. CockroachDB always reads whole rows.
+// $1 <= key < $2; $3: rows to look at; $4: now; $5: entries wanted; $6: bytes wanted. The server cuts the page, because
+// rows may be large. Dead rows come without a value, so that the cursor can move past them. `looked_at` distinguishes a
+// cut page from the end of the range.
 SQL(scan_rows,
     "SELECT key, version, tombstone, form, content_type, CASE WHEN live THEN value END, expires_at_ms, history, live, "
     "looked_at, value_bytes::bigint FROM (SELECT looked.*, "
     "sum(CASE WHEN live THEN 1 ELSE 0 END) OVER so_far - CASE WHEN live THEN 1 ELSE 0 END AS entries_before, "
     "sum(CASE WHEN live THEN bytes ELSE 0 END) OVER so_far - CASE WHEN live THEN bytes ELSE 0 END AS bytes_before, "
     "count(*) OVER () AS looked_at "
-    "FROM (SELECT key, version, tombstone, form, content_type, "
-    "CASE WHEN $7::boolean OR form = 3 THEN value END AS value, "
-    "octet_length(value) AS value_bytes, "
-    "octet_length(key) + CASE WHEN $7::boolean THEN octet_length(value) ELSE 0 END AS bytes, expires_at_ms, history, "
+    "FROM (SELECT key, version, tombstone, form, content_type, value, octet_length(value) AS value_bytes, "
+    "octet_length(key) + octet_length(value) AS bytes, expires_at_ms, history, "
     "NOT tombstone AND (expires_at_ms IS NULL OR expires_at_ms > $4::bigint) AS live FROM armazem_records "
     "WHERE key >= $1::bytea AND key < $2::bytea ORDER BY key LIMIT $3::bigint) AS looked "
     "WINDOW so_far AS (ORDER BY key ROWS UNBOUNDED PRECEDING)) AS page "
     "WHERE entries_before < $5::bigint AND bytes_before < $6::bigint ORDER BY key");
+
+// The same without $5, $6 and values, except for heads. These rows are small, so the client cuts the page. That spares the
+// window functions, which take four times as long as reading the rows.
+// PostgreSQL reads nothing from TOAST, not even for the sizes. CockroachDB always reads whole rows.
+SQL(scan_keys,
+    "SELECT key, version, tombstone, form, content_type, CASE WHEN form = 3 THEN value END, expires_at_ms, history, "
+    "NOT tombstone AND (expires_at_ms IS NULL OR expires_at_ms > $4::bigint), 0::bigint, octet_length(value)::bigint "
+    "FROM armazem_records WHERE key >= $1::bytea AND key < $2::bytea ORDER BY key LIMIT $3::bigint");
 
 // For the health check, as text for people. Replication slots show the lag to users without special permissions.
 // A standby without a slot is shown without its lag. If this fails, the check passes without the text.
@@ -451,6 +456,7 @@ inline constexpr PgStatement prepared[] = {begin_read_committed,
                                            insert_rows,
                                            get_rows,
                                            scan_rows,
+                                           scan_keys,
                                            read_changes,
                                            read_change_log,
                                            read_feed,
