@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <cmath>
+#include <cstring>
 #include <functional>
 #include <limits>
 #include <numbers>
@@ -118,6 +119,16 @@ std::int64_t estimate_of(const RankHistogram& histogram) noexcept {
   return std::llround(numerator / sum);
 }
 
+// Most registers of a small HyperLogLog are 0, so they are passed a word at a time.
+constexpr unsigned word_registers = sizeof(std::uint64_t);
+
+bool begins_with_zero_word(std::span<const std::uint8_t> registers) noexcept {
+  if (registers.size() < word_registers) return false;
+  std::uint64_t word = 0;
+  std::memcpy(&word, registers.data(), sizeof word);
+  return word == 0;
+}
+
 bool is_dense_value(std::string_view stored) noexcept {
   return stored.size() == dense_bytes && stored.starts_with(magic) && stored[magic.size()] == dense_encoding;
 }
@@ -175,7 +186,13 @@ bool HyperLogLog::add(std::string_view element) noexcept {
 
 std::int64_t HyperLogLog::count() const noexcept {
   RankHistogram histogram{};
-  for (const std::uint8_t one : registers_) ++histogram[one];
+  for (std::span<const std::uint8_t> rest = registers_; !rest.empty(); rest = rest.subspan(word_registers)) {
+    if (begins_with_zero_word(rest)) {
+      histogram[0] += word_registers;
+    } else {
+      for (const std::uint8_t one : rest.first<word_registers>()) ++histogram[one];
+    }
+  }
   return estimate_of(histogram);
 }
 
@@ -202,6 +219,7 @@ std::optional<std::string> HyperLogLog::encode_sparse() const {
     if (value > sparse_value_max) return std::nullopt;
     const std::size_t length_max = value == 0 ? rest.size() : std::min(rest.size(), value_run_max);
     std::size_t length = 1;
+    while (value == 0 && begins_with_zero_word(rest.subspan(length))) length += word_registers;
     while (length < length_max && rest[length] == value) ++length;
     if (value != 0) {
       out.push_back(static_cast<char>(value_run_flag + (value - 1) * value_run_max + length - 1));
