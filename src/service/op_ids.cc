@@ -23,7 +23,9 @@ std::mt19937_64 seeded_generator() {
 }  // namespace
 
 RequestDigest::RequestDigest() : context_(EVP_MD_CTX_new()) {
-  ARMAZEM_ASSERT(context_ != nullptr && EVP_DigestInit_ex(context_, EVP_sha256(), nullptr) == 1);
+  // With EVP_sha256(), OpenSSL would look the algorithm up for each digest.
+  static const EVP_MD* const sha256 = EVP_MD_fetch(nullptr, "SHA256", nullptr);
+  ARMAZEM_ASSERT(context_ != nullptr && sha256 != nullptr && EVP_DigestInit_ex(context_, sha256, nullptr) == 1);
 }
 
 RequestDigest::~RequestDigest() { EVP_MD_CTX_free(context_); }

@@ -32,6 +32,8 @@ namespace json = boost::json;
 
 constexpr std::size_t batch_lines_max = 1'000;
 constexpr std::size_t batch_bytes_max = std::size_t{4} << 20;
+constexpr std::size_t atomic_line_bytes_max =
+    2'048;  // A transaction needs more memory, and gains little on longer lines.
 constexpr int import_connections = 4;
 constexpr int import_attempts_max = 12;
 constexpr std::uint64_t errors_shown_max = 20;
@@ -83,8 +85,8 @@ void warn_of_missing_end_line(const ClientOptions& options) {
              "Compare the number of keys with the source");
 }
 
-std::string batch_body(const ImportLines& lines) {
-  std::string body = "{\"operations\":[";
+std::string batch_body(const ImportLines& lines, bool is_atomic) {
+  std::string body = is_atomic ? R"({"atomic":true,"operations":[)" : R"({"operations":[)";
   std::size_t size = body.size() + 1;
   for (const ImportLine& line : lines) size += line.operation.size() + 1;
   body.reserve(size);
@@ -92,6 +94,9 @@ std::string batch_body(const ImportLines& lines) {
   body.push_back('}');
   return body;
 }
+
+// Returns true if the same request may pass later, or may have been applied.
+bool is_outage(int status) noexcept { return status == 408 || status == 429 || (status >= 502 && status <= 504); }
 
 // Why the server refused one operation.
 std::string detail_of(const json::value& result) {
@@ -354,7 +359,9 @@ class Import {
   Task<void> send_and_note(HttpClient& client, ImportLines lines) {
     const std::uint64_t first = lines.front().number;
     in_progress_.push_back(first);
-    co_await send(client, std::move(lines));
+    const auto is_short = [](const ImportLine& line) { return line.operation.size() <= atomic_line_bytes_max; };
+    const bool is_atomic = !plan_.keeps_versions && std::ranges::all_of(lines, is_short);
+    co_await send(client, std::move(lines), is_atomic);
     if (!failure_) in_progress_.erase(std::ranges::find(in_progress_, first));
   }
 
@@ -429,10 +436,12 @@ class Import {
 
   // Returns when each line is stored or refused. A restore may be repeated, because it keeps its version. A put may be
   // repeated with the same Idempotency-Key, which the first entry and the number of entries identify.
-  Task<void> send(HttpClient& client, ImportLines lines) {
+  //
+  // An atomic batch costs the server a third. If it is refused, an ordinary one tells which of its lines are wrong.
+  Task<void> send(HttpClient& client, ImportLines lines, bool is_atomic = false) {
     for (int attempt = 0; !lines.empty() && !failure_; ++attempt) {
       if (attempt > 0) co_await session_.pause(attempt);
-      const std::string body = batch_body(lines);
+      const std::string body = batch_body(lines, is_atomic);
       std::string headers = session_.headers + "Content-Type: application/json\r\nPrefer: return=minimal\r\n";
       if (!plan_.keeps_versions) {
         headers += "Idempotency-Key: import-" + run_id_ + "-" + std::to_string(lines.front().ordinal) + "-" +
@@ -451,6 +460,7 @@ class Import {
         }
         continue;
       }
+      if (exchanged && is_atomic && !is_outage(answer.status)) co_return co_await send(client, std::move(lines));
       Failure failure = session_.failure(exchanged, answer);
       if (exchanged && (answer.status == 400 || answer.status == 413)) {
         // One line is wrong. Halving the batch finds it, and stores the others.

@@ -1,5 +1,6 @@
 // Objects with "key" and "value", in an array or in lines. Beside our own members they may have those of wrangler's bulk
 // file: "base64", "expiration" (seconds since 1970) and "expiration_ttl".
+#include <algorithm>
 #include <utility>
 
 #include "cli/import/entry_fields.h"
@@ -41,6 +42,8 @@ class RecordSource final : public JsonSource {
  private:
   // Our own records name the type of a collection by "content_type".
   static Result<void> check_for_dump(const JsonRecord& record, std::uint64_t line) {
+    const auto is_usual = [](const JsonMember& member) { return member.name == "key" || member.name == "value"; };
+    if (std::ranges::all_of(record.rest(), is_usual)) return {};
     const auto text = [&record](std::string_view name) { return text_of_member(record, name).value_or(""); };
     const std::string type = text("type");
     const std::string database = text("db") + text("database");

@@ -10,6 +10,7 @@
 
 #include "cli/import/entry_fields.h"
 #include "core/text.h"
+#include "core/word_scan.h"
 #include "redis_files/dump_format.h"
 
 namespace armazem::cli {
@@ -20,8 +21,9 @@ constexpr std::size_t head_bytes = std::size_t{256} * 1024;
 constexpr std::size_t head_lines_max = 200;
 
 std::size_t find_line_end(std::string_view text) noexcept {
-  return static_cast<std::size_t>(std::ranges::find_if(text, [](char c) { return c == '\n' || c == '\r'; }) -
-                                  text.begin());
+  std::size_t at = find_control_or(text);
+  while (at < text.size() && text[at] != '\n' && text[at] != '\r') at = find_control_or(text, at + 1);
+  return at;
 }
 
 std::string_view line_end_at(std::string_view text, std::size_t at) noexcept {

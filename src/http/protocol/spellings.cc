@@ -111,6 +111,7 @@ std::optional<std::int64_t> parse_microsoft_time(std::string_view text) noexcept
 
 bool is_spelling_of(std::string_view given, std::string_view name) noexcept {
   const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c; };
+  if (given == name) return true;
   while (!given.empty() && !name.empty()) {
     if (lower(given.front()) != lower(name.front())) return false;
     for (std::string_view* const rest : {&given, &name}) {
