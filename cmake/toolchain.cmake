@@ -41,7 +41,8 @@ endif()
 list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER sh "${CMAKE_CURRENT_LIST_DIR}/compile.sh" ${strict})
 
 find_program(ARMAZEM_MOLD mold)
-if(ARMAZEM_MOLD)
+# Link-time optimisation uses the compiler's own linker, so that its result does not depend on whether mold is installed.
+if(ARMAZEM_MOLD AND NOT ARMAZEM_PROFILE STREQUAL "use")
   # Debian 13's mold cannot read the linker script with which GCC adds libatomic, and no program here needs that.
   add_link_options(-fuse-ld=mold $<$<CXX_COMPILER_ID:GNU>:-fno-link-libatomic>)
 endif()

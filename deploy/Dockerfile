@@ -33,7 +33,7 @@ SHELL ["/bin/bash", "-o", "pipefail", "-c"]
 COPY --from=micromamba /bin/micromamba /usr/local/bin/
 COPY scripts/packages.sh scripts/toolchain.sh /source/scripts/
 ENV PATH=/opt/bin:$PATH
-RUN . /source/scripts/packages.sh && need_packages ca-certificates && /source/scripts/toolchain.sh /opt && need_packages build
+RUN . /source/scripts/packages.sh && need_packages ca-certificates && /source/scripts/toolchain.sh /opt && need_packages build make
 # This Node.js would not trust the authorities that BASE has added.
 ENV NODE_EXTRA_CA_CERTS=/etc/ssl/certs/ca-certificates.crt
 
@@ -48,13 +48,14 @@ COPY src src
 # One compiler for each 1.5 GB of memory: Docker Desktop often has many cores and little memory.
 RUN jobs=$(awk '/^MemTotal/ { print int($2 / 1500000) }' /proc/meminfo) \
  && export CMAKE_BUILD_PARALLEL_LEVEL=$((jobs < 1 ? 1 : jobs < $(nproc) ? jobs : $(nproc))) \
- && cmake --preset release -DARMAZEM_TESTS=OFF -DARMAZEM_BENCH=OFF -DARMAZEM_SWAGGER_UI=OFF \
- && cmake --build build/release --target armazem
+ && cmake --preset package -DARMAZEM_SWAGGER_UI=OFF && cmake --build build/package --target armazem
 COPY docs docs
 COPY deploy/package/copyright.libstdc++ deploy/package/
 ARG COMMIT
-RUN cmake -B build/release -DARMAZEM_SWAGGER_UI=ON -DARMAZEM_COMMIT=$COMMIT && cmake --build build/release --target armazem \
- && cmake --install build/release --component programs --strip --prefix /programs
+ARG REQUIRE_PROFILE=OFF
+RUN cmake -B build/package -DARMAZEM_SWAGGER_UI=ON -DARMAZEM_COMMIT=$COMMIT -DARMAZEM_REQUIRE_PROFILE=$REQUIRE_PROFILE \
+ && cmake --build build/package --target armazem profile_report \
+ && cmake --install build/package --component programs --strip --prefix /programs
 
 FROM libraries AS redis
 # Services run `sh -c 'redis-server …'`, where dash would keep SIGTERM from the server.

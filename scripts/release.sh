@@ -13,9 +13,10 @@ Builds the release that CMakeLists.txt names, in build/release/VERSION: the Debi
 for other Linux systems, the container images, a list of libraries (SBOM), release notes from CHANGELOG.md, and
 checksums. Then it creates the tag vVERSION, unless this commit has it. Nothing is published.
 
-A new tag needs each step of ./test.sh all to have passed on this commit, in this folder.
+A new tag needs each step of ./test.sh all to have passed on this commit, in this folder. The compiler's profile must
+fit the sources: scripts/profile.sh records a new one.
 
-  --dry-run  also work with uncommitted changes, without a date in CHANGELOG.md or without Docker, and create no tag
+  --dry-run  also work with uncommitted changes, a stale profile, no date in CHANGELOG.md or no Docker, and create no tag
 EOT
 }
 
@@ -52,9 +53,10 @@ if [ -z "$dry_run" ]; then
   unset GIT_DIR GIT_WORK_TREE GIT_INDEX_FILE
   cd build/tagged
 fi
-# It is compiled as for the tests, so ccache has the objects that they have tested.
-cmake --preset release --fresh -B build/package -DARMAZEM_TESTS=OFF -DARMAZEM_BENCH=OFF >/dev/null
-cmake --build build/package --target armazem
+require_profile=ON
+[ -z "$dry_run" ] || require_profile=OFF
+cmake --preset package --fresh "-DARMAZEM_REQUIRE_PROFILE=$require_profile" >/dev/null
+cmake --build --preset package
 rm -rf "$into"
 mkdir -p "$into"
 
@@ -68,9 +70,10 @@ scripts/portable_archive.py "$version" "$into" build/package/bin/armazem build/p
 # The section of this version, without its heading.
 awk -v heading="## [$version]" '/^## / { wanted = index($0, heading) == 1; next } wanted' CHANGELOG.md >"$into/notes.md"
 if [ -n "$has_docker" ]; then
-  docker build -f deploy/Dockerfile -t "armazem:$version" --build-arg "VERSION=$version" --build-arg "COMMIT=${commit:0:12}" .
+  arguments=(--build-arg "VERSION=$version" --build-arg "COMMIT=${commit:0:12}" --build-arg "REQUIRE_PROFILE=$require_profile")
+  docker build -f deploy/Dockerfile -t "armazem:$version" "${arguments[@]}" .
   docker save "armazem:$version" | gzip >"$into/armazem-$version-image.tar.gz"
-  docker build -f deploy/Dockerfile --target redis -t "armazem-redis:$version" --build-arg "VERSION=$version" --build-arg "COMMIT=${commit:0:12}" .
+  docker build -f deploy/Dockerfile --target redis -t "armazem-redis:$version" "${arguments[@]}" .
   docker save "armazem-redis:$version" | gzip >"$into/armazem-redis-$version-image.tar.gz"
 fi
 (cd "$into" && sha256sum -- * >SHA256SUMS)

@@ -25,7 +25,7 @@ def run(command, folder):
 def cmake_calls():
     """The Dockerfile's calls of cmake: those that configure, and those that build."""
     commands = [part for keyword, rest in DOCKERFILE if keyword == "RUN" for part in rest.split("&&")]
-    calls = [shlex.split(part.replace("$COMMIT", "")) for part in commands if part.split()[0] == "cmake"]
+    calls = [shlex.split(re.sub(r"\$\w+", "", part)) for part in commands if part.split()[0] == "cmake"]
     calls = [call for call in calls if "--install" not in call]
     return [call for call in calls if "--build" not in call], [call for call in calls if "--build" in call]
 

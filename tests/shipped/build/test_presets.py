@@ -24,13 +24,26 @@ def test_the_documented_build_has_tests_and_benchmarks_after_a_build_without_the
     assert programs_after() == {"core_test", "armazem_store_bench"}
 
 
-def test_the_package_is_compiled_like_the_program_of_the_tests(tmp_path: Path) -> None:
-    def commands_of(*options: str) -> set[str]:
-        output_of("cmake", "--fresh", "-B", tmp_path, "--preset", *options)
-        return {one["command"] for one in json.loads((tmp_path / "compile_commands.json").read_text())}
+def commands_of(folder: Path, *options: str) -> set[str]:
+    output_of("cmake", "--fresh", "-B", folder, "--preset", *options)
+    return {one["command"] for one in json.loads((folder / "compile_commands.json").read_text())}
 
-    of_the_package = commands_of("release", "-DARMAZEM_TESTS=OFF", "-DARMAZEM_BENCH=OFF")
-    assert set() < of_the_package <= commands_of("release", "-DARMAZEM_WERROR=ON")
+
+def test_start_compiles_like_the_tests(tmp_path: Path) -> None:
+    of_start = commands_of(tmp_path, "release", "-DARMAZEM_TESTS=OFF", "-DARMAZEM_BENCH=OFF")
+    assert set() < of_start <= commands_of(tmp_path, "release", "-DARMAZEM_WERROR=ON")
+
+
+def test_the_package_keeps_all_hardening(tmp_path: Path) -> None:
+    def options_of_every_source(preset: str) -> set[str]:
+        commands = commands_of(tmp_path / preset, preset, "-DARMAZEM_TESTS=OFF", "-DARMAZEM_BENCH=OFF")
+        options = set.intersection(*(set(command.split()) for command in commands))
+        return {option for option in options if option.startswith(("-f", "-D"))}
+
+    only_for_speed = {"-finline-small-functions", "-fipa-sra", "-foptimize-sibling-calls"}  # -O2 has them.
+    hardening = options_of_every_source("release") - only_for_speed
+    assert "-fstack-protector-strong" in hardening
+    assert hardening | {"-fprofile-use", "-flto"} <= options_of_every_source("package")
 
 
 @pytest.mark.parametrize(("strict", "body", "code"), [("1", "", 0), ("1", "int unused;", 1), ("0", "int unused;", 0)])

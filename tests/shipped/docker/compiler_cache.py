@@ -14,18 +14,17 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from docker_engine import ROOT, docker
-from support.cache import CACHE
+from support.cache import FOR_THE_PACKAGE, LINK_CACHE
 from support.scratch import scratch_directory
 
 BUILD_SECONDS = 3600
-OBJECTS = CACHE / "image-objects"
+OBJECTS = FOR_THE_PACKAGE / "objects"
 LABEL = "armazem-test=compiler-cache"
-WITHOUT = ("TESTS", "BENCH", "SWAGGER_UI")
 LOCALE = ("LANG", "LC_ALL", "LC_CTYPE", "LC_MESSAGES")  # ccache compares these, too.
 WITH_OBJECTS = f"""FROM armazem-test/tools
 LABEL {LABEL}
-COPY . /objects
-ENV CCACHE_REMOTE_STORAGE=file:/objects|update-mtime
+COPY . /cache
+ENV CCACHE_REMOTE_STORAGE=file:/cache/{OBJECTS.name}|update-mtime ARMAZEM_LINK_CACHE=/cache/{LINK_CACHE.name}
 """
 
 
@@ -33,7 +32,8 @@ def _add_objects_of_this_machine() -> None:
     """The folder of the build is as deep in the sources as that of the image, so both have the same relative paths."""
     build = ROOT / f"build/for-the-image-{os.getpid()}"
     variables = os.environ | {"CCACHE_REMOTE_STORAGE": f"file:{OBJECTS}", "CCACHE_RESHARE": "1"}
-    configure = ["--preset", "release", "-B", str(build), *(f"-DARMAZEM_{part}=OFF" for part in WITHOUT)]
+    variables["ARMAZEM_LINK_CACHE"] = str(LINK_CACHE)
+    configure = ["--preset", "package", "-B", str(build), "-DARMAZEM_SWAGGER_UI=OFF"]
     try:
         for step in configure, ["--build", str(build), "--target", "armazem"]:
             subprocess.run(["cmake", *step], cwd=ROOT, env=variables, check=True, timeout=BUILD_SECONDS)
@@ -44,10 +44,10 @@ def _add_objects_of_this_machine() -> None:
 def _keep_objects_of(image: str) -> None:
     container = docker("create", image, "true").stdout.strip()
     try:
-        docker("cp", f"{container}:/objects/.", OBJECTS)
+        docker("cp", f"{container}:/cache/{OBJECTS.name}/.", OBJECTS)
     finally:
         docker("rm", container)
-    subprocess.run(["ccache", "--trim-dir", OBJECTS, "--trim-max-size", "150M"], check=True, timeout=300)
+    subprocess.run(["ccache", "--trim-dir", OBJECTS, "--trim-max-size", "400M"], check=True, timeout=300)
 
 
 def _build_stage(stage: str, name: str, *options: str) -> None:
@@ -74,7 +74,7 @@ def docker_with_compiler_cache(images: dict[str, str]) -> Iterator[Path]:
         )
         (folder / "docker").chmod(0o755)
         try:
-            docker("build", "-q", "-t", tools, "-f", folder / "Dockerfile", OBJECTS, seconds=BUILD_SECONDS)
+            docker("build", "-q", "-t", tools, "-f", folder / "Dockerfile", FOR_THE_PACKAGE, seconds=BUILD_SECONDS)
             _build_stage("build", built, *options)
             _keep_objects_of(built)
             yield folder

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from support.cache import LINK_CACHE
 from support.fresh_system import FreshSystem, NotHere, fresh_system
 from support.server import ROOT
 
@@ -60,6 +61,7 @@ class Builds:
         if release == platform.freedesktop_os_release().get("VERSION_CODENAME"):
             # Without Docker, because tests/shipped/docker tests the image.
             variables = os.environ | {"DOCKER_HOST": "unix:///nonexistent", "ARMAZEM_SKIP_INSTALL": "1"}
+            variables["ARMAZEM_LINK_CACHE"] = str(LINK_CACHE)
             shutil.rmtree(ROOT / "build/release/newer", ignore_errors=True)
             subprocess.run(MAKE, shell=True, cwd=ROOT, env=variables, check=True, timeout=BUILD_SECONDS)
             return ROOT

@@ -9,7 +9,8 @@ steps_of_all=(
   cluster/protocols cluster/servers cluster/restores cluster/e2e cluster/machines cluster/current cluster/released
   applications/libraries applications/backlogs applications/workers
   random/simulation random/faults random/operator random/one_server
-  shipped/scripts shipped/deploy shipped/load shipped/images shipped/compose shipped/packages shipped/first_start
+  shipped/scripts shipped/deploy shipped/load shipped/optimised
+  shipped/images shipped/compose shipped/packages shipped/first_start
   lint/program lint/others support/tools
 )
 steps_by_hand=(random/fuzz cluster/ageing store/soak)
@@ -283,6 +284,12 @@ step_shipped_load() {
   build_release
   pytests "the JMeter plan and the benchmark" 1 tests/shipped/load
   build release all -DARMAZEM_BENCH=ON
+}
+step_shipped_optimised() {
+  preset=package marks="not slow and not repeats"
+  packages build test make
+  build package armazem
+  pytests "both protocols on the program of the package" 6 tests/api/{resp,http} tests/shipped/build/test_replaced_checksum.py
 }
 step_shipped_images() { docker_tests "one server in a container" "${one_container[@]}"; }
 step_shipped_compose() { docker_tests "the cluster of Compose" tests/shipped/docker "${one_container[@]/#/--ignore=}"; }
