@@ -180,7 +180,7 @@ def measure(part: Callable[[Bench], Rows], options: argparse.Namespace) -> Rows:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--program", type=Path, default=ROOT / "build/release/bin/armazem")
+    parser.add_argument("--program", type=Path, default=page.PROGRAM)
     parser.add_argument("--only", nargs="+", choices=PARTS, default=list(PARTS))
     parser.add_argument("--rounds", type=int, default=15, help="one round varies by more than the archive costs")
     parser.add_argument("--keys", type=int, default=10_000_000)

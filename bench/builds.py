@@ -1,7 +1,7 @@
 """Compares the GET and PUT rates of several builds of one server, and GET with NGINX's `return 200`, in turns.
 
-    cmake --preset release -B build/o2 -DARMAZEM_QUICK_BUILD=OFF && cmake --build build/o2 --target armazem
-    python3 bench/builds.py release=build/release/bin/armazem o2=build/o2/bin/armazem
+    cmake --preset package && cmake --build --preset package
+    python3 bench/builds.py release=build/release/bin/armazem package=build/package/bin/armazem
 
 It needs wrk and NGINX: `bench/run.sh --install-only`. Every server has one thread, so that wrk has a core for itself.
 """

@@ -96,7 +96,7 @@ def measure(options: argparse.Namespace) -> str:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--program", type=Path, default=ROOT / "build/release/bin/armazem")
+    parser.add_argument("--program", type=Path, default=page.PROGRAM)
     parser.add_argument("--against", type=Path, required=True, help="the program of the other build")
     parser.add_argument("--libraries", nargs="+", choices=MEASURED, default=MEASURED)
     parser.add_argument("--turns", type=int, default=15)

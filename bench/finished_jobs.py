@@ -67,7 +67,7 @@ def measure(processes: Processes, program: Path, jobs: int) -> str:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--program", type=Path, default=ROOT / "build/release/bin/armazem")
+    parser.add_argument("--program", type=Path, default=page.PROGRAM)
     parser.add_argument("--jobs", type=int, default=5_000_000)
     parser.add_argument("--document", action="store_true", help="write the section of bench/RESULTS.md")
     options = parser.parse_args()

@@ -47,7 +47,7 @@ def measure(part: Callable[[Setup], str], options: argparse.Namespace) -> str:
 
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--program", type=Path, default=ROOT / "build/release/bin/armazem")
+    parser.add_argument("--program", type=Path, default=page.PROGRAM)
     parser.add_argument("--before", type=Path, nargs="+", default=[], help="other builds, named by their folders")
     parser.add_argument("--only", nargs="+", choices=PARTS, default=list(PARTS))
     parser.add_argument("--peers", nargs="*", choices=PEERS, default=list(PEERS))

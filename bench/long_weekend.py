@@ -97,7 +97,7 @@ def measure_pair(program: Path, library: str, jobs: int) -> Pair:
 
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--program", type=Path, default=ROOT / "build/release/bin/armazem")
+    parser.add_argument("--program", type=Path, default=page.PROGRAM)
     parser.add_argument("--only", nargs="+", choices=LIBRARIES, default=LIBRARIES)
     parser.add_argument("--jobs", type=int, default=1_000_000, help="each library also runs with a tenth of them")
     parser.add_argument("--document", action="store_true", help="write a section of bench/RESULTS.md for each library")

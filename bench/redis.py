@@ -193,7 +193,7 @@ def method(options: argparse.Namespace) -> str:
 
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--program", type=Path, default=ROOT / "build/release/bin/armazem")
+    parser.add_argument("--program", type=Path, default=page.PROGRAM)
     parser.add_argument("--only", nargs="+", choices=LOADS, default=list(LOADS))
     parser.add_argument("--peers", nargs="*", choices=PEERS, default=list(PEERS))
     parser.add_argument("--before", type=Path, metavar="PROGRAM", help="another build, named by its folder")

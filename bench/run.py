@@ -106,7 +106,7 @@ def parse(arguments):
     parser.add_argument("--quick", action="store_true", help="1 round of 1 s, 100,000 keys: does it work at all?")
     parser.add_argument("--out", type=Path, metavar="FILE",
                         help="the page that gets the section (bench/RESULTS.md; with --quick or --only build/bench/performance.md)")
-    parser.add_argument("--armazem", type=Path, default=ROOT / "build/release/bin/armazem", metavar="FILE", help="the server")
+    parser.add_argument("--armazem", type=Path, default=page.PROGRAM, metavar="FILE", help="the server")
     parser.add_argument("--store-bench", type=Path, default=ROOT / "build/release/bin/armazem_store_bench", metavar="FILE",
                         help="the store without HTTP")
     parser.add_argument("--directory", type=Path, metavar="DIR",

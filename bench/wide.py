@@ -15,6 +15,7 @@ from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "tests"))
 
+from lib import page
 from lib.armazem import Armazem
 from lib.hot_key import own_postgres
 from lib.processes import Failed, Processes
@@ -26,7 +27,6 @@ from lib.wide_loads.load import Clock, Interface, Load, measure, process_nanosec
 from lib.wide_loads.report import Row, report
 from support.resp import RespConnection
 
-ROOT = Path(__file__).resolve().parents[1]
 LOADS = {
     "http": http_port.LOADS,
     "cli": command_line.LOADS,
@@ -127,7 +127,7 @@ def measure_scale(chosen: dict[str, list[Row]], options: argparse.Namespace, sca
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
-    add("--program", type=Path, default=ROOT / "build/release/bin/armazem")
+    add("--program", type=Path, default=page.PROGRAM)
     add("--store", choices=["embedded", "sql"], default="embedded", help="sql starts a PostgreSQL, and counts its time")
     add("--only", type=re.compile, default="", help="a regular expression for the interface, a blank and the load")
     add("--seed", type=int, default=random.randrange(10_000))
