@@ -16,7 +16,7 @@ from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "tests"))
 
-from lib import redis_servers
+from lib import page, redis_servers
 from lib.armazem import directory_bytes
 from lib.processes import Failed, Processes
 from support.introspection import info
@@ -94,7 +94,7 @@ def overfill(options: argparse.Namespace, scratch: Path) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("part", choices=["hits", "size"])
-    parser.add_argument("--program", type=Path, default=ROOT / "build/release/bin/armazem")
+    parser.add_argument("--program", type=Path, default=page.PROGRAM)
     parser.add_argument("--reads", type=int, default=600_000)
     parser.add_argument("--memory", type=int, default=256, help="of the container, in MiB")
     parser.add_argument("--limit", type=int, default=2048, help="in MiB")
