@@ -39,7 +39,7 @@ def hit_rate(redis: RespConnection, reads: list[str]) -> float:
     for first in range(0, len(reads), PIPELINE):
         names = reads[first : first + PIPELINE]
         found = redis.pipeline([("GET", name) for name in names])
-        missed = [name for name, value in zip(names, found, strict=True) if value is None]
+        missed = [name for name, value in zip(names, found, strict=True) if not isinstance(value, bytes)]
         if set(redis.pipeline([("SET", name, "v" * VALUE_BYTES) for name in missed])) - {"OK"}:
             raise Failed("a write has failed")
         hits += len(names) - len(missed) if first >= len(reads) // 2 else 0

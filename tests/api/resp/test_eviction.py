@@ -68,8 +68,8 @@ def test_keys_that_are_read_stay(start_server: Start, connect_redis: Connect, po
     write(redis, hot)
     with contextlib.closing(Client(server.address)) as client:
         reads = {
-            "get": lambda name: redis("GET", name) is not None,
-            "script": lambda name: redis("EVAL", "return redis.call('GET', ARGV[1])", 0, name) is not None,
+            "get": lambda name: redis("GET", name) == VALUE.encode(),
+            "script": lambda name: redis("EVAL", "return redis.call('GET', ARGV[1])", 0, name) == VALUE.encode(),
             "http": lambda name: client.get(name).status == 200,
         }
         for turn in range(30):
