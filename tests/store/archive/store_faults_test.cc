@@ -136,11 +136,13 @@ TEST_P(ArchivedStore, FailedSyncsAndWritesOfTheLogLeaveNoGap) {
   for (int round = 0; round < 14; ++round) {
     work();
     round % 2 == 0 ? files_->fail_syncs(".wal", 1) : files_->fail_appends(".wal", 1);
-    while (write()) {
+    // The log's own thread may meet the fault, as it begins a file. The next write then recovers, and none fails.
+    while (write() && metric_value("armazem_store_recoveries_total") == round) {
     }
     if (random_() % 2 == 0) step();
     time_.pass(std::chrono::seconds(10));
     ASSERT_TRUE(executor_.run(store_->health(Deadline::none())).ok);
+    ASSERT_EQ(metric_value("armazem_store_recoveries_total"), round + 1);
     note_content();
   }
   expect_restores();
