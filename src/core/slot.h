@@ -15,6 +15,12 @@
 
 namespace armazem {
 
+// These are the bytes of a value from `begin` up to, but without, `end`.
+struct ValuePart {
+  std::size_t begin = 0;
+  std::size_t end = 0;
+};
+
 // One key while a batch is decided.
 struct Slot {
   enum class State : std::uint8_t { not_loaded, loaded, damaged, locked };
@@ -41,7 +47,10 @@ struct Slot {
   // After the decision. The value's bytes are `bytes()`, because those of a mutation stay where they are.
   bool changed = false;
   bool changed_by_transaction = false;
-  const std::string* borrowed = nullptr;
+  std::optional<std::string_view> borrowed;
+  // Unless it was replaced, the value is the stored one, except for these parts and what was appended.
+  bool is_value_replaced = false;
+  std::vector<ValuePart> overwritten;
 
   // These belong to TransactionView and Workspace.
   std::uint32_t staged = 0;  // 1 + the index of its uncommitted write
@@ -49,7 +58,7 @@ struct Slot {
   bool was_missed = false;
 
   [[nodiscard]] std::string_view bytes() const noexcept {
-    return borrowed != nullptr ? std::string_view(*borrowed) : std::string_view(record->value.bytes);
+    return borrowed ? *borrowed : std::string_view(record->value.bytes);
   }
 };
 

@@ -5,6 +5,7 @@
 #include <bit>
 #include <iterator>
 #include <random>
+#include <ranges>
 #include <utility>
 
 #include "core/apply.h"
@@ -177,6 +178,35 @@ void TransactionView::set_expiry(std::size_t key, std::optional<std::uint64_t> e
   stage(key, Write::edit, staged != nullptr ? staged->bytes : unwritten).expires_at_ms = expires_at_ms;
 }
 
+// It edits the slot's own value until the journal is as large as that. From then on, it edits a staged copy.
+void TransactionView::overwrite(std::size_t key, std::size_t offset, std::string_view part) {
+  const Entry old = get(key);
+  ARMAZEM_ASSERT(old.form != ValueForm::paged);
+  set_expiry(key, old.expires_at_ms);
+  Slot& slot = slot_at(key);
+  const std::size_t size = std::max(old.bytes.size(), offset + part.size());
+  Staged& staged = stage(key, Write::edit, staged_of(slot)->bytes + size - old.bytes.size());
+  staged.journal_bytes += sizeof(Overwritten) + part.size();
+  if (!staged.value && (slot.borrowed || staged.journal_bytes > old.bytes.size())) staged.value = old.value();
+  std::string& bytes = staged.value ? staged.value->bytes : slot.record->value.bytes;
+  if (!staged.value) {
+    const std::size_t begin = std::min(offset, bytes.size());
+    staged.journal.push_back({bytes.size(), begin, bytes.substr(begin, part.size())});
+  }
+  bytes.resize(size);
+  part.copy(&bytes[offset], part.size());
+}
+
+// A value that was released is loaded again as it is stored.
+void TransactionView::undo_overwrites(const Staged& staged) {
+  if (!staged.slot->has_value) return;
+  for (const Overwritten& one : std::views::reverse(staged.journal)) {
+    std::string& bytes = staged.slot->record->value.bytes;
+    bytes.resize(one.value_bytes);
+    one.part.copy(&bytes[one.offset], one.part.size());
+  }
+}
+
 void TransactionView::remove(std::size_t key, Write write) {
   drop_replaced_pages(slot_at(key), Value());
   stage_removal(key, write);
@@ -302,8 +332,10 @@ void TransactionView::commit(Staged& staged) {
   written.expires_at_ms = staged.expires_at_ms;
   if (staged.value) {
     written.value = std::move(*staged.value);
-    slot.borrowed = nullptr;
+    slot.borrowed.reset();
+    slot.is_value_replaced = true;
   }
+  for (const Overwritten& one : staged.journal) slot.overwritten.push_back({one.offset, one.offset + one.part.size()});
   slot.has_value = slot.changed = slot.changed_by_transaction = true;
   log_expiry(*changes_, slot, effect, before);
   const bool awaited_log = std::exchange(slot.awaits_log, is_logged_once(written.value));
@@ -320,6 +352,7 @@ void TransactionView::commit_messages() {
 
 void TransactionView::roll_back() {
   if (staged_count_ > 0) written_.reset();
+  for (std::size_t i = 0; i < staged_count_; ++i) undo_overwrites(*staged_[i]);
   workspace_.undo();
   clear_staged();
 }

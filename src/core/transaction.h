@@ -33,6 +33,8 @@ struct DeclaredKey {
   // The function does the same whatever the key holds, and writes it only by an anonymous replacement without an expiry.
   // So a store may show it no record.
   bool is_overwritten = false;
+  // The function reads only a part of the value, and meters that itself. So a store may lend it (Snapshot::loans).
+  bool reads_part = false;
 };
 
 class TransactionView;
@@ -164,6 +166,9 @@ class TransactionView {
   void put(std::size_t key, Value value, std::optional<std::uint64_t> expires_at_ms, Write write);
   // An edit of a live key that was declared with its value, opened, or put since the last commit.
   void set_expiry(std::size_t key, std::optional<std::uint64_t> expires_at_ms);
+  // Edits such a key, whose value is not paged. It costs only the part, and the zeros that fill a gap before it.
+  // The type and the expiry stay. `part` must not point into the value.
+  void overwrite(std::size_t key, std::size_t offset, std::string_view part);
   void remove(std::size_t key, Write write = Write::replacement);
   // An absent key gets no tombstone. An expired value does: a clock that is ahead may only hide it for a while.
   void remove_if_stored(std::size_t key);
@@ -186,6 +191,12 @@ class TransactionView {
   void roll_back();
 
  private:
+  // What `overwrite` has found in a slot's own value.
+  struct Overwritten {
+    std::size_t value_bytes = 0;
+    std::size_t offset = 0;
+    std::string part;
+  };
   struct Staged {
     Slot* slot = nullptr;
     bool removes = false;
@@ -194,6 +205,8 @@ class TransactionView {
     std::optional<std::uint64_t> expires_at_ms;
     std::optional<Version> restored;
     std::size_t bytes = 0;  // that it adds to what the store has to write
+    std::vector<Overwritten> journal;  // The oldest is first.
+    std::size_t journal_bytes = 0;
   };
   [[nodiscard]] Slot& slot_at(std::size_t key) const noexcept {
     return key < slots_.size() ? *slots_[key] : *opened_[key - slots_.size()];
@@ -210,6 +223,7 @@ class TransactionView {
   void count_staged() noexcept;
   void stage_removal(std::size_t key, Write write);
   void commit(Staged& staged);
+  static void undo_overwrites(const Staged& staged);
   void commit_messages();
   void clear_staged() noexcept;
 

@@ -174,13 +174,14 @@ Outcome WriteStep::decide_mutation(const Mutation& mutation, Slot& slot, Slot* r
   const Applied applied = apply_without_bytes(slot.record, mutation, guard);
   if (!applied.changed) return applied.outcome;
   if (is_head) workspace().drop_collection(head);
-  slot.changed = slot.has_value = true;
-  slot.borrowed = slot.record->tombstone ? nullptr : &mutation.value.bytes;
+  slot.changed = slot.has_value = slot.is_value_replaced = true;
+  slot.borrowed.reset();
+  if (!slot.record->tombstone) slot.borrowed = mutation.value.bytes;
   log_expiry(changes, slot, applied.outcome.effect, before);
   log_write(changes, slot, applied.outcome.effect);
   if (receipt != nullptr) {
     receipt->record = receipt_of(applied.outcome, now_ms);
-    receipt->changed = receipt->has_value = true;
+    receipt->changed = receipt->has_value = receipt->is_value_replaced = true;
     receipt->is_expiry_announced = false;
   }
   return applied.outcome;
@@ -239,6 +240,7 @@ Ending run_on_snapshot(Transaction& transaction, Snapshot snapshot) {
     slots[i].record = std::move(snapshot.records[i]);
     uses.push_back(&slots[i]);
   }
+  for (const Snapshot::Loan& loan : snapshot.loans) slots[loan.index].borrowed = loan.bytes;
   RecordSource nothing;
   Workspace workspace(slots, nothing);
   TransactionView view(workspace, snapshot.now_ms, nullptr);

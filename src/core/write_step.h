@@ -135,9 +135,17 @@ class WriteStep {
 
 // Records of one moment, in the order of the keys that were asked for.
 struct Snapshot {
+  // The bytes of a value that its record lacks. They stay valid while `owner` lives, and count against no limit.
+  struct Loan {
+    std::size_t index = 0;
+    std::string_view bytes;
+    std::shared_ptr<const void> owner;
+  };
+
   std::uint64_t now_ms = 0;  // the store's time
   std::vector<std::optional<Record>> records;
   bool too_large = false;  // their values have more bytes than was allowed; `records` says nothing
+  std::vector<Loan> loans = {};  // Only keys with DeclaredKey::reads_part can have one.
 };
 
 // Runs a transaction that only reads. `snapshot` is of its keys. Returns `postponed` if it needs other keys or pages.

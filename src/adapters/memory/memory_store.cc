@@ -24,7 +24,7 @@ Task<Result<Snapshot>> MemoryStore::get_many(std::span<const DeclaredKey> keys, 
   const MutexLock lock(mutex_);
   Snapshot snapshot{time_.wall_ms(), {}};
   std::size_t bytes = 0;
-  for (const auto& [key, with_value, is_overwritten] : keys) {
+  for (const auto& [key, with_value, is_overwritten, reads_part] : keys) {
     const auto found = records_.find(key.text());
     std::optional<Record>& record = snapshot.records.emplace_back();
     if (found == records_.end()) continue;
@@ -141,7 +141,7 @@ void MemoryStore::store_slot(const Slot& slot) {
   if (!slot.changed) return;
   Records::value_type& stored = *records_.try_emplace(slot.key->text()).first;
   stored.second.record = *slot.record;
-  if (slot.borrowed != nullptr) stored.second.record.value.bytes = slot.bytes();
+  if (slot.borrowed) stored.second.record.value.bytes = slot.bytes();
   set_place(stored, place_of(stored.first, *slot.record));
 }
 

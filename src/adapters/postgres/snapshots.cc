@@ -18,7 +18,7 @@ void ask_for_snapshots(PgConnection& connection, SnapshotRequestSpan requests) {
   std::size_t bytes_max = requests.size() > 1 ? limits::batch_bytes_max : 0;
   for (const PgPool::SnapshotRequest& request : requests) {
     if (requests.size() == 1) bytes_max = request.bytes_max;
-    for (const auto& [key, with_value, is_overwritten] : request.keys) {
+    for (const auto& [key, with_value, is_overwritten, reads_part] : request.keys) {
       keys.add(key.text());
       with_values.add(with_value);
     }

@@ -62,6 +62,7 @@ armazem_layer(rocksdb
     write/reserve_pass.cc
     write/reserve_rules.cc
     write/reserve_writes.cc
+    write/spare_values.cc
     write/stager.cc
     write/stored_keys.cc
   USES armazem_ports armazem_io

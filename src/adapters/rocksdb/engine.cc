@@ -184,9 +184,9 @@ ErrorCode code_of(const rocksdb::Status& status) noexcept {
 
 Engine::Engine(const RocksdbOptions& options, const std::shared_ptr<rocksdb::FileSystem>& files)
     : has_table_files(!files && !options.test_file_system),
-      env(rocksdb::NewCompositeEnv(with_yielding_compactions(with_lossy_info_log(files ? files : file_system_for(options, *this)),
-          [this] { return memtable_bytes(); }))),
-      table(std::make_unique<RecordTable>(table_sizes(options))),
+      env(rocksdb::NewCompositeEnv(with_yielding_compactions(
+          with_lossy_info_log(files ? files : file_system_for(options, *this)), [this] { return memtable_bytes(); }))),
+      table(std::make_shared<RecordTable>(table_sizes(options))),
       blocks(std::make_shared<BlockCache>(options.block_cache_bytes - table->bytes_max(), options.write_buffer_bytes)) {
   const std::shared_ptr<rocksdb::Cache>& cache = blocks->cache();
   wanted = all_families(options, cache, tombstone_filter);

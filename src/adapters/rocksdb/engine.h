@@ -107,7 +107,7 @@ struct Engine {
 
   const bool has_table_files;  // its reads obey `no_waiting`; false with a file system that was replaced
   const std::unique_ptr<rocksdb::Env> env;
-  const std::unique_ptr<RecordTable> table;
+  const std::shared_ptr<RecordTable> table;  // A value that is lent keeps it.
   const std::unique_ptr<WriteBack> write_back = std::make_unique<WriteBack>(*this);
   const std::unique_ptr<LogHistory> history = std::make_unique<LogHistory>();
   std::unique_ptr<Log> log;  // It is null unless the database is open for a store's writes.

@@ -42,21 +42,21 @@ Lookup overtaken(const Moment& moment) noexcept {
   return Lookup::later;
 }
 
-// Calls `take(stored, is_written)` with the StoredRecord, if there is one.
+// Calls `take(stored, held)` with the StoredRecord, if there is one. `held` has no entry if it comes from RocksDB.
 template <class Take>
 Result<Lookup> find_stored(const Engine& engine, std::string_view key, rocksdb::ReadTier tier, const Moment& moment,
-                           const Take& take) {
-  const auto take_record = [&take](std::string_view stored, bool is_written) -> Result<Lookup> {
-    Result<StoredRecord> head = decode_head(stored);
+                           const Take& take, bool reads_part = false) {
+  const auto take_record = [&take](const RecordTable::Held& held) -> Result<Lookup> {
+    Result<StoredRecord> head = decode_head(held.value);
     if (!head) return fail(std::move(head.error()));
-    take(*head, is_written);
+    take(*head, held);
     return Lookup::done;
   };
   const bool asks_table = moment.snapshot == nullptr;
   if (asks_table) {
     Result<Lookup> taken = Lookup::done;
     const auto found = engine.table->find(KeySpace::records, key, moment.position, [&](const RecordTable::Held& held) {
-      if (held.kind != OperationKind::removal) taken = take_record(held.value, held.is_written);
+      if (held.kind != OperationKind::removal) taken = take_record(held);
     });
     if (found == RecordTable::Found::overtaken) return overtaken(moment);
     if (found == RecordTable::Found::yes) return taken;
@@ -80,15 +80,15 @@ Result<Lookup> find_stored(const Engine& engine, std::string_view key, rocksdb::
   if (status.ok() && stored.empty() && tier == rocksdb::kBlockCacheTier) return Lookup::later;
   if (!status.ok() && !status.IsNotFound()) return fail(to_error(status, "reading a record"));
   const auto offered = status.ok() ? std::optional(Operation{kind, key, stored.ToStringView()}) : std::nullopt;
-  if (asks_table && !engine.table->offer(key, offered, moment.position)) return overtaken(moment);
-  return status.ok() ? take_record(stored.ToStringView(), false) : Lookup::done;
+  if (asks_table && !engine.table->offer(key, offered, moment.position, reads_part)) return overtaken(moment);
+  return status.ok() ? take_record({kind, stored.ToStringView(), false}) : Lookup::done;
 }
 
 }  // namespace
 
 Result<Lookup> find_removals(const Engine& engine, rocksdb::ReadTier tier, const Moment& moment, RangeRemovals& into) {
   Result<RangeRemovals> found;
-  const auto take = [&found](const StoredRecord& stored, bool /*is_written*/) {
+  const auto take = [&found](const StoredRecord& stored, const RecordTable::Held& /*held*/) {
     found = RangeRemovals::decode(stored.value);
   };
   Result<Lookup> lookup = find_stored(engine, range_removals_key, tier, moment, take);
@@ -98,20 +98,26 @@ Result<Lookup> find_removals(const Engine& engine, rocksdb::ReadTier tier, const
 }
 
 Result<Lookup> find_record(const Engine& engine, std::string_view key, rocksdb::ReadTier tier, const Moment& moment,
-                           std::optional<Record>& into, bool with_value) {
+                           std::optional<Record>& into, bool with_value, Snapshot::Loan* loan) {
   RangeRemovals removals;
   if (may_hide_records(engine, moment) && !Key::is_internal(key)) {
     Result<Lookup> lookup = find_removals(engine, tier, moment, removals);
     if (!lookup || *lookup != Lookup::done) return lookup;
   }
-  return find_stored(engine, key, tier, moment, [&](StoredRecord& stored, bool /*is_written*/) {
+  const auto take = [&](StoredRecord& stored, const RecordTable::Held& held) {
     if (!removals.empty() && removals.hides(key, stored)) {
       into = removals.tombstone_for(key, stored);
       return;
     }
     into = std::move(stored.record);
+    if (loan != nullptr && held.entry != nullptr && stored.value.size() > small_value_bytes_max) {
+      loan->bytes = stored.value;
+      loan->owner = RecordTable::lend(engine.table, held);
+      if (loan->owner) return;
+    }
     if (with_value) into->value.bytes = stored.value;
-  });
+  };
+  return find_stored(engine, key, tier, moment, take, loan != nullptr);
 }
 
 bool show_live_values(const Engine& engine, std::span<const std::string_view> keys, ReadTime time, ValueSink& sink) {
@@ -122,7 +128,7 @@ bool show_live_values(const Engine& engine, std::span<const std::string_view> ke
     if (i % RecordTable::prefetched_keys_max == 0) engine.table->prefetch(keys.subspan(i));
     bool is_live = false;
     bool goes_on = true;
-    const auto show = [&](const StoredRecord& stored, bool /*is_written*/) {
+    const auto show = [&](const StoredRecord& stored, const RecordTable::Held& /*held*/) {
       const Record& record = stored.record;
       is_live = record.live_at(time.now_ms);
       goes_on = is_live ? sink.take(record.value.content_type, stored.value) : !time.may_be_renewed(record);
@@ -221,11 +227,11 @@ void EngineSource::load_page(PageSlot& page) {
   bool exists = false;
   page.state = load([&](rocksdb::ReadTier tier, std::size_t& value_bytes) {
     return find_stored(engine_, {key.data(), key.size()}, tier, moment_,
-                       [&](const StoredRecord& stored, bool is_written) {
+                       [&](const StoredRecord& stored, const RecordTable::Held& held) {
                          exists = true;
                          value_bytes = stored.value.size();
                          page.bytes = stored.value;
-                         page.is_checked = is_written;
+                         page.is_checked = held.is_written;
                        });
   });
   if (!exists && page.state == Slot::State::loaded) page.state = Slot::State::damaged;

@@ -21,9 +21,10 @@ namespace armazem::rocks {
 enum class Lookup : std::uint8_t { done, later };
 
 // `later`: not all of it is in memory and the tier does not allow the disk, or the moment was overtaken. A record that a
-// removed range hides is found as its tombstone.
+// removed range hides is found as its tombstone. If `loan` is given, a large value may come there instead.
 [[nodiscard]] Result<Lookup> find_record(const Engine& engine, std::string_view key, rocksdb::ReadTier tier,
-                                         const Moment& moment, std::optional<Record>& into, bool with_value = true);
+                                         const Moment& moment, std::optional<Record>& into, bool with_value = true,
+                                         Snapshot::Loan* loan = nullptr);
 
 // Call it when a client has asked for the key by name.
 inline void note_use(const Engine& engine, std::string_view key, const std::optional<Record>& record,

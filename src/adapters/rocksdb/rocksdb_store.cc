@@ -65,15 +65,18 @@ std::optional<Result<Snapshot>> find_records_at(const Engine& engine, std::span<
   snapshot.records.reserve(keys.size());
   std::size_t bytes = 0;
   LoopTime loop_time;
-  for (const auto& [key, with_value, is_overwritten] : keys) {
+  for (const auto& [key, with_value, is_overwritten, reads_part] : keys) {
     if (tier == rocksdb::kBlockCacheTier && loop_time.is_over()) return std::nullopt;
     const std::size_t index = snapshot.records.size();
     if (moment.snapshot == nullptr && index % RecordTable::prefetched_keys_max == 0) prefetch(engine, keys.subspan(index));
     std::optional<Record>& record = snapshot.records.emplace_back();
-    Result<Lookup> lookup = find_record(engine, key.text(), tier, moment, record, with_value);
+    Snapshot::Loan loan{index, {}, {}};
+    Result<Lookup> lookup =
+        find_record(engine, key.text(), tier, moment, record, with_value, reads_part ? &loan : nullptr);
     if (!lookup) return Result<Snapshot>(fail(std::move(lookup.error())));
     if (*lookup == Lookup::later) return std::nullopt;
     note_use(engine, key.text(), record, now_ms);
+    if (loan.owner) snapshot.loans.push_back(std::move(loan));
     const std::size_t value_bytes = record ? record->value.bytes.size() : 0;
     loop_time.add_lookup(value_bytes);
     bytes += value_bytes;
@@ -322,7 +325,7 @@ class EmbeddedStore final : public RocksdbStore {
                                  std::size_t bytes_max, ReadTime time, Deadline deadline) {
     Result<Snapshot> found = co_await std::move(reading);
     if (!may_be_renewed(found, time)) co_return found;
-    found->records.clear();
+    found = Snapshot();
     const Result<void> waited = co_await batch_clock_.wait_for_batch_before(time.now_ms, deadline);
     if (!waited) co_return fail(waited.error());
     co_return co_await read_snapshot(keys, bytes_max, time.now_ms, deadline);

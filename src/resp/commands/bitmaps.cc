@@ -2,6 +2,8 @@
 #include <algorithm>
 #include <array>
 #include <limits>
+#include <span>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -16,6 +18,7 @@ namespace {
 
 constexpr std::int64_t bit_offset_end = std::int64_t{1} << 32;  // Redis has the same limit.
 constexpr std::size_t bit_field_work = 256;
+constexpr std::uint64_t bits_searched_at_once = std::uint64_t{1} << 17;
 constexpr std::string_view wrong_bit_offset = "ERR bit offset is not an integer or out of range";
 
 // The text counts in units of `bits`.
@@ -33,21 +36,37 @@ void getbit(Call& call) {
   if (const auto found = call.entry_of(Shape::string)) call.reply.integer(bitmap::Field{*offset}.read(found->bytes));
 }
 
-// Returns a copy of the value that has at least this size, or nullopt if it has answered with an error.
-std::optional<std::string> grown_bitmap(Call& call, const Call::Entry& old, std::size_t size) {
-  size = std::max(size, old.bytes.size());
-  if (!call.fits(size)) return std::nullopt;
-  return grown_copy(old.bytes, size);
-}
+// A copy of the bytes that a command's fields lie in. Those after the end of the value are zeros.
+class FieldBytes {
+ public:
+  FieldBytes(const Call::Entry& old, ValuePart part)
+      : old_(old), begin_(part.begin), bytes_(grown_copy(part_of(old.bytes, part), part.end - part.begin)) {}
 
-// It does nothing if the bytes are as they were.
-void save_bitmap(Call& call, const Call::Entry& old, std::string bytes, EditedBytes edited) {
-  const std::size_t count = edited.end - edited.begin;
-  const bool has_grown = bytes.size() != old.bytes.size();
-  if (!has_grown && bytes.compare(edited.begin, count, old.bytes.substr(edited.begin, count)) == 0) return;
-  edit_string(call, old, std::move(bytes), edited);
-  call.notify(events::string, "setbit");
-}
+  [[nodiscard]] std::int64_t read(bitmap::Field field) const noexcept { return moved(field).read(bytes_); }
+  void write(bitmap::Field field, std::int64_t value) noexcept { moved(field).write(bytes_, value); }
+
+  // It writes nothing if the part is as it was. Returns false if it has answered with an error.
+  [[nodiscard]] bool save(Call& call, ValuePart written) const {
+    const std::string_view part = part_of(bytes_, {written.begin - begin_, written.end - begin_});
+    if (part == part_of(old_.bytes, written)) return true;
+    if (!write_part(call, old_, written.begin, part)) return false;
+    call.notify(events::string, "setbit");
+    return true;
+  }
+
+ private:
+  [[nodiscard]] static std::string_view part_of(std::string_view bytes, ValuePart part) noexcept {
+    return bytes.substr(std::min(part.begin, bytes.size()), part.end - part.begin);
+  }
+  [[nodiscard]] bitmap::Field moved(bitmap::Field field) const noexcept {
+    field.offset -= 8 * begin_;
+    return field;
+  }
+
+  const Call::Entry& old_;
+  std::size_t begin_;
+  std::string bytes_;
+};
 
 void setbit(Call& call) {
   const std::optional<std::uint64_t> offset = parse_bit_offset(call.arguments[2]);
@@ -57,12 +76,11 @@ void setbit(Call& call) {
   const bitmap::Field bit{*offset};
   const auto old = call.entry_of(Shape::string);
   if (!old) return;
-  if (bit.bytes_needed() <= old->bytes.size() && bit.read(old->bytes) == value) return call.reply.integer(value);
-  std::optional<std::string> bytes = grown_bitmap(call, *old, bit.bytes_needed());
-  if (!bytes) return;
-  call.reply.integer(bit.read(*bytes));
-  bit.write(*bytes, value);
-  save_bitmap(call, *old, std::move(*bytes), {bit.offset / 8, bit.bytes_needed()});
+  const ValuePart part{bit.offset / 8, bit.bytes_needed()};
+  FieldBytes bytes(*old, part);
+  const std::int64_t before = bytes.read(bit);
+  bytes.write(bit, value);
+  if (bytes.save(call, part)) call.reply.integer(before);
 }
 
 // ---- ranges
@@ -117,8 +135,11 @@ void bitpos(Call& call) {
   const std::optional<std::int64_t> last = has_end ? call.integer(4) : -1;
   if (!last) return;
   const bitmap::Range range = bit_range(found->bytes, *first, *last, *unit);
-  if (!call.spend((range.end - range.begin) / 8)) return;
-  if (const auto position = bitmap::find(found->bytes, range, *value == 1)) return call.reply.integer(*position);
+  for (std::uint64_t begin = range.begin; begin < range.end; begin += bits_searched_at_once) {
+    const bitmap::Range slice{begin, std::min(range.end, begin + bits_searched_at_once)};
+    if (!call.spend((slice.end - slice.begin) / 8)) return;
+    if (const auto position = bitmap::find(found->bytes, slice, *value == 1)) return call.reply.integer(*position);
+  }
   // Without an end, the zeros after the string count.
   *value == 0 && !has_end && range.end > 0 ? call.reply.integer(range.end) : call.reply.integer(-1);
 }
@@ -144,16 +165,16 @@ void bitop(Call& call) {
     if (!operand) return;
     size = std::max(size, operand->bytes.size());
   }
-  std::optional<std::string> result = grown_bitmap(call, call.entry(1), size);
-  if (!result) return;
-  if (!operation) bitmap::invert(*result);
+  if (!call.fits(size)) return;
+  std::string result = grown_copy(call.entry(1).bytes, size);
+  if (!operation) bitmap::invert(result);
   for (std::size_t i = 2; operation && i < call.key_count(); ++i) {
     if (!call.spend(size)) return;
-    bitmap::combine(*result, call.entry(i).bytes, *operation);
+    bitmap::combine(result, call.entry(i).bytes, *operation);
   }
   call.reply.integer(size);
   if (size == 0) return call.remove_key();
-  call.view.put(call.key(0), string_value(std::move(*result)), std::nullopt, Call::Write::replacement);
+  call.view.put(call.key(0), string_value(std::move(result)), std::nullopt, Call::Write::replacement);
   call.notify(events::string, "set");
 }
 
@@ -215,9 +236,9 @@ std::optional<std::string_view> parse_field_steps(Arguments arguments, std::vect
 }
 
 // Returns the answer, or nullopt after an overflow that fails.
-std::optional<std::int64_t> perform_field_step(const FieldStep& step, std::string& bytes) {
+std::optional<std::int64_t> perform_field_step(const FieldStep& step, FieldBytes& bytes) {
   const bitmap::Field& field = step.field;
-  const std::int64_t old = field.read(bytes);
+  const std::int64_t old = bytes.read(field);
   if (step.kind == FieldStep::Kind::read) return old;
   const bool replaces = step.kind == FieldStep::Kind::replace;
   std::optional<std::int64_t> next = field.sum(replaces ? 0 : old, step.number, step.overflow);
@@ -226,45 +247,54 @@ std::optional<std::int64_t> perform_field_step(const FieldStep& step, std::strin
     next = field.sum(0, std::numeric_limits<std::int64_t>::max(), step.overflow);
   }
   if (!next) return std::nullopt;
-  field.write(bytes, *next);
+  bytes.write(field, *next);
   return replaces ? old : *next;
+}
+
+// Returns the bytes from the first to the last field of all steps, or only of those that write. Its end is 0 without any.
+ValuePart part_of_fields(std::span<const FieldStep> steps, bool only_written) noexcept {
+  ValuePart part{std::numeric_limits<std::size_t>::max(), 0};
+  for (const FieldStep& step : steps) {
+    if (only_written && step.kind == FieldStep::Kind::read) continue;
+    part = {std::min(part.begin, step.field.offset / 8), std::max(part.end, step.field.bytes_needed())};
+  }
+  return part;
+}
+
+void write_fields(Call& call, const Call::Entry& old, std::span<const FieldStep> steps, ValuePart written) {
+  const std::size_t size = std::max(old.bytes.size(), written.end);
+  if (size > call.meter.value_bytes_max() && !call.fits(size)) return;
+  ValuePart used = part_of_fields(steps, false);
+  used.end = std::min(used.end, size);
+  call.meter.add_work(used.end - used.begin);
+  FieldBytes bytes(old, used);
+  call.reply.array(steps.size());
+  for (const FieldStep& step : steps) {
+    const std::optional<std::int64_t> answer = perform_field_step(step, bytes);
+    answer ? call.reply.integer(*answer) : call.reply.null();
+  }
+  std::ignore = bytes.save(call, written);  // The value fits.
 }
 
 void bitfield(Call& call) {
   std::vector<FieldStep> steps;
   if (const auto error = parse_field_steps(call.arguments, steps)) return call.reply.error(*error);
-  std::size_t written_begin = std::numeric_limits<std::size_t>::max();
-  std::size_t written_end = 0;
-  for (const FieldStep& step : steps) {
-    if (step.kind == FieldStep::Kind::read) continue;
-    written_begin = std::min(written_begin, step.field.offset / 8);
-    written_end = std::max(written_end, step.field.bytes_needed());
-  }
-  if (written_end > 0 && !call.writes) return call.reply.error("ERR BITFIELD_RO only supports the GET subcommand");
+  const ValuePart written = part_of_fields(steps, true);
+  if (written.end > 0 && !call.writes) return call.reply.error("ERR BITFIELD_RO only supports the GET subcommand");
   const auto old = call.entry_of(Shape::string);
   if (!old || !call.spend(steps.size() * bit_field_work)) return;
-  if (written_end == 0) {
-    call.reply.array(steps.size());
-    for (const FieldStep& step : steps) call.reply.integer(step.field.read(old->bytes));
-    return;
-  }
-  std::optional<std::string> bytes = grown_bitmap(call, *old, written_end);
-  if (!bytes) return;
+  if (written.end > 0) return write_fields(call, *old, steps, written);
   call.reply.array(steps.size());
-  for (const FieldStep& step : steps) {
-    const std::optional<std::int64_t> answer = perform_field_step(step, *bytes);
-    answer ? call.reply.integer(*answer) : call.reply.null();
-  }
-  save_bitmap(call, *old, std::move(*bytes), {written_begin, written_end});
+  for (const FieldStep& step : steps) call.reply.integer(step.field.read(old->bytes));
 }
 
 constexpr auto bitmap_rows = std::to_array<Command>({
-    {"bitcount", -2, one_key(needs::read), bitcount},
+    {"bitcount", -2, one_key(needs::part), bitcount},
     {"bitfield", -2, one_key(needs::update), bitfield},
-    {"bitfield_ro", -2, one_key(needs::read), bitfield},
+    {"bitfield_ro", -2, one_key(needs::part), bitfield},
     {"bitop", -4, {2, -1, 1, needs::write, needs::read}, bitop},
-    {"bitpos", -3, one_key(needs::read), bitpos},
-    {"getbit", 3, one_key(needs::read), getbit},
+    {"bitpos", -3, one_key(needs::part), bitpos},
+    {"getbit", 3, one_key(needs::part), getbit},
     {"setbit", 4, one_key(needs::update), setbit},
 });
 

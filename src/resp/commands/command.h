@@ -29,6 +29,7 @@ inline constexpr Needs removal = 4;  // the permission `delete`
 inline constexpr Needs value = 8;
 inline constexpr Needs overwrite = 16 | write;  // See DeclaredKey::is_overwritten.
 inline constexpr Needs read = sight | value;
+inline constexpr Needs part = 32 | read;  // See DeclaredKey::reads_part.
 inline constexpr Needs edit = write | value;
 inline constexpr Needs update = read | write;  // The answer reveals the value.
 }  // namespace needs

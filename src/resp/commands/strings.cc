@@ -52,7 +52,8 @@ void getrange(Call& call) {
   const std::int64_t begin = from_front(*first);
   const std::int64_t end = std::min(from_front(*last), size - 1) + 1;
   if (begin >= end || (*first < 0 && *last < 0 && *first > *last)) return call.reply.bulk("");
-  call.reply.bulk(found->bytes.substr(static_cast<std::size_t>(begin), static_cast<std::size_t>(end - begin)));
+  const auto part = found->bytes.substr(static_cast<std::size_t>(begin), static_cast<std::size_t>(end - begin));
+  if (call.meter.hold_answer(call.reply.size() + part.size())) call.reply.bulk(part);
 }
 
 // ---- replacing
@@ -189,12 +190,8 @@ void getex(Call& call) {
 
 void append(Call& call) {
   const auto old = call.entry_of(Shape::string);
-  if (!old || !call.fits(old->bytes.size() + call.arguments[2].size())) return;
-  const EditedBytes added{old->bytes.size(), old->bytes.size() + call.arguments[2].size()};
-  std::string bytes = grown_copy(old->bytes, added.end);
-  call.arguments[2].copy(&bytes[added.begin], call.arguments[2].size());
-  call.reply.integer(bytes.size());
-  edit_string(call, *old, std::move(bytes), added);
+  if (!old || !write_part(call, *old, old->bytes.size(), call.arguments[2])) return;
+  call.reply.integer(call.entry().bytes.size());
   call.notify(events::string, "append");
 }
 
@@ -206,13 +203,8 @@ void setrange(Call& call) {
   if (!old) return;
   const std::string_view part = call.arguments[3];
   if (part.empty()) return call.reply.integer(old->bytes.size());
-  const auto at = static_cast<std::size_t>(*offset);
-  const std::size_t size = std::max(old->bytes.size(), at + part.size());
-  if (!call.fits(size)) return;
-  std::string bytes = grown_copy(old->bytes, size);
-  bytes.replace(at, part.size(), part);
-  call.reply.integer(size);
-  edit_string(call, *old, std::move(bytes), {at, at + part.size()});
+  if (!write_part(call, *old, static_cast<std::size_t>(*offset), part)) return;
+  call.reply.integer(call.entry().bytes.size());
   call.notify(events::string, "setrange");
 }
 
@@ -268,7 +260,7 @@ constexpr auto string_rows = std::to_array<Command>({
     {"get", 2, one_key(needs::read), get},
     {"getdel", 2, one_key(needs::read | needs::removal), getdel},
     {"getex", -2, one_key(needs::update), getex},
-    {"getrange", 4, one_key(needs::read), getrange},
+    {"getrange", 4, one_key(needs::part), getrange},
     {"getset", 3, one_key(needs::update), getset},
     {"incr", 2, one_key(needs::update), incr},
     {"incrby", 3, one_key(needs::update), incrby},
@@ -281,21 +273,45 @@ constexpr auto string_rows = std::to_array<Command>({
     {"setex", 4, one_key(needs::write), setex},
     {"setnx", 3, one_key(needs::write), msetnx},
     {"setrange", 4, one_key(needs::edit), setrange},
-    {"strlen", 2, one_key(needs::read), string_length},
-    {"substr", 4, one_key(needs::read), getrange},
+    {"strlen", 2, one_key(needs::part), string_length},
+    {"substr", 4, one_key(needs::part), getrange},
 });
 
-// The old text is whole characters before and after the edit, so only those that the edit touches can be wrong.
-bool is_text_after_edit(const Call::Entry& old, std::string_view bytes, EditedBytes edited) noexcept {
-  if (old.form != ValueForm::text) return is_utf8(bytes);
-  const auto is_within_character = [&old](std::size_t at) {
-    return at < old.bytes.size() && (static_cast<unsigned char>(old.bytes[at]) & 0xC0U) == 0x80U;
+// The form is found anew at each edit, because JSON need not be JSON any more. A type from HTTP stays.
+StringType type_after_edit(const Call::Entry& old, bool is_text) noexcept {
+  const bool has_own_type = old.live && old.content_type != text_type && old.content_type != bytes_type;
+  const std::string_view usual = is_text ? text_type : bytes_type;
+  return {has_own_type ? old.content_type : usual, is_text ? ValueForm::text : ValueForm::bytes};
+}
+
+void put_edited(Call& call, const Call::Entry& old, std::string bytes, StringType type) {
+  call.view.put(call.key(0), {std::move(bytes), std::string(type.content_type), type.form}, old.expires_at_ms,
+                Call::Write::edit);
+}
+
+// Returns the part, widened to whole characters of the text.
+ValuePart whole_characters(std::string_view text, ValuePart part) noexcept {
+  const auto is_within_character = [text](std::size_t at) {
+    return at < text.size() && (static_cast<unsigned char>(text[at]) & 0xC0U) == 0x80U;
   };
-  std::size_t begin = std::min(edited.begin, old.bytes.size());
-  std::size_t end = edited.end;
-  while (begin > 0 && is_within_character(begin)) --begin;
-  while (is_within_character(end)) ++end;
-  return is_utf8(bytes.substr(begin, end - begin));
+  while (part.begin > 0 && is_within_character(part.begin)) --part.begin;
+  while (is_within_character(part.end)) ++part.end;
+  return part;
+}
+
+// In a text, only the characters that the part touches can become wrong. The check of other bytes ends at their first fault.
+void overwrite_in_place(Call& call, const Call::Entry& old, std::size_t offset, std::string_view part) {
+  constexpr std::size_t checked_bytes_per_work = 16;
+  const ValuePart touched = whole_characters(old.bytes, {offset, offset + part.size()});
+  call.view.overwrite(call.key(0), offset, part);
+  const Call::Entry now = call.entry();
+  const std::string_view checked =
+      now.form == ValueForm::text ? now.bytes.substr(touched.begin, touched.end - touched.begin) : now.bytes;
+  call.meter.add_work(part.size() + now.bytes.size() - old.bytes.size() + checked.size() / checked_bytes_per_work);
+  const StringType type = type_after_edit(now, is_utf8(checked));
+  if (type.form == now.form && type.content_type == now.content_type) return;
+  call.meter.add_work(now.bytes.size());
+  put_edited(call, now, std::string(now.bytes), type);
 }
 
 }  // namespace
@@ -308,18 +324,22 @@ std::string grown_copy(std::string_view bytes, std::size_t size) {
 }
 
 void edit_string(Call& call, const Call::Entry& old, std::string bytes) {
-  const EditedBytes all{0, bytes.size()};
-  edit_string(call, old, std::move(bytes), all);
+  const StringType type = type_after_edit(old, is_utf8(bytes));
+  put_edited(call, old, std::move(bytes), type);
 }
 
-// The form is found anew, because JSON need not be JSON any more.
-void edit_string(Call& call, const Call::Entry& old, std::string bytes, EditedBytes edited) {
-  const bool is_text = is_text_after_edit(old, bytes, edited);
-  Value value{std::move(bytes), std::string(is_text ? text_type : bytes_type),
-              is_text ? ValueForm::text : ValueForm::bytes};
-  const bool has_own_type = old.live && old.content_type != text_type && old.content_type != bytes_type;
-  if (has_own_type) value.content_type = old.content_type;
-  call.view.put(call.key(0), std::move(value), old.expires_at_ms, Call::Write::edit);
+// The change log gets all of a small value for each edit, so that must count as written each time.
+bool write_part(Call& call, const Call::Entry& old, std::size_t offset, std::string_view part) {
+  const std::size_t size = std::max(old.bytes.size(), offset + part.size());
+  if (old.bytes.size() > limits::change_value_bytes_max && size <= call.meter.value_bytes_max()) {
+    overwrite_in_place(call, old, offset, part);
+    return true;
+  }
+  if (!call.fits(size)) return false;
+  std::string bytes = grown_copy(old.bytes, size);
+  part.copy(&bytes[offset], part.size());
+  edit_string(call, old, std::move(bytes));
+  return true;
 }
 
 std::span<const Command> string_commands() { return string_rows; }

@@ -19,7 +19,7 @@ KeyUses uses_of(const Session& session, const Step& step) {
 
 DeclaredKey declaration_of(const Session& session, const Step& step, const KeyUse& use) {
   return {session.key_of(step.request.arguments()[use.argument], use.database.value_or(step.database)),
-          (use.needs & needs::value) != 0, use.needs == needs::overwrite};
+          (use.needs & needs::value) != 0, use.needs == needs::overwrite, use.needs == needs::part};
 }
 
 }  // namespace

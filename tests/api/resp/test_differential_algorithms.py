@@ -12,6 +12,7 @@ import pytest
 from support.pubsub import MARK, Sides, messages_until_mark, own_sides, subscribed
 from support.random_algorithm_commands import FAMILIES, AlgorithmCommands, Command
 from support.random_commands import JUNK, forms_of
+from support.random_part_commands import command_on_part, read_of_part
 from support.real_redis import RealRedis, real_redis
 from support.resp import Error, Typed
 from support.resp_checks import PAGE_SIZES, Connect
@@ -136,6 +137,19 @@ def test_random_commands(twin: Twin, seeded: Random, family: str) -> None:
         # Our BITFIELD has an event if the value has changed, and that of Redis if one of its steps has changed it.
         ours, theirs = ([event for event in events if event[0] != "setbit"] for events in twin.events())
         assert ours == theirs
+
+
+@pytest.mark.parametrize("size", [4_090, 16_380, 90_000])
+def test_parts_of_large_strings(twin: Twin, seeded: Random, size: int) -> None:
+    """The sizes are near those at which edits are made in place, and values are lent."""
+    for _ in range(3):
+        assert twin.differences([["set", "text", "é" * (size // 2)], ["set", "bits", seeded.randbytes(size)]]) == []
+        for _ in range(20):
+            commands = [command_on_part(seeded, seeded.choice(["text", "bits"]), size) for _ in range(6)]
+            differences = twin.differences(commands, in_script=seeded.random() < 0.2)
+            differences += twin.differences([read_of_part(seeded, key, size) for key in ("text", "bits")])
+            assert not differences, "\n".join(differences)
+        assert twin.differences([["get", "text"], ["get", "bits"]]) == []
 
 
 def test_only_a_changed_bit_is_an_event(twin: Twin) -> None:

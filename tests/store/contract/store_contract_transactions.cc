@@ -1,5 +1,6 @@
 // The contract of transactions in Store::write, and of Store::get_many.
 #include <atomic>
+#include <random>
 #include <thread>
 
 #include "contract/store_contract.h"
@@ -45,6 +46,64 @@ TEST_P(StoreContract, ANewExpiryKeepsTheValueAndTheUsedKeysComeBack) {
   EXPECT_EQ(bytes("new"), "fresh");
   ASSERT_EQ(result.used_keys.size(), 2U);
   for (const Key& used : result.used_keys) EXPECT_EQ(get(used.text())->expires_at_ms, later_ms);
+}
+
+// Does the same to the first key and to the model, and then commits or rolls back. Answers whether they have always agreed.
+Script random_edits(std::string& model, std::mt19937::result_type seed) {
+  const auto edit = [](TransactionView& view, std::string& text, std::mt19937& random) {
+    const std::string part(random() % (random() % 20 == 0 ? 30'000 : 40), static_cast<char>('a' + random() % 26));
+    const std::size_t offset = random() % 4 == 0 ? text.size() + random() % 3 : random() % (text.size() + 1);
+    if (random() % 30 == 0) {
+      text.assign(random() % 40'000, 'r');
+      return view.put(0, text_value(text), std::nullopt, TransactionView::Write::replacement);
+    }
+    text.resize(std::max(text.size(), offset + part.size()));
+    text.replace(offset, part.size(), part);
+    view.overwrite(0, offset, part);
+  };
+  const auto run = [edit, seed](TransactionView& view, std::string& kept) {
+    std::mt19937 random(seed);
+    bool agree = view.get(0).bytes == kept;
+    for (int unit = 0; unit < 3; ++unit) {
+      std::string text = kept;
+      for (auto left = random() % 4; left > 0; --left) edit(view, text, random);
+      agree = agree && view.get(0).bytes == text;
+      const bool commits = random() % 3 != 0;
+      if (commits) kept = text;
+      commits ? view.commit() : view.roll_back();
+      agree = agree && view.get(0).bytes == kept;
+    }
+    return agree;
+  };
+  // A store may run it again, so each pass begins with the same text.
+  return script({"text"}, [&model, run, before = model](TransactionView& view) {
+    model = before;
+    return run(view, model) ? "agree" : "differ";
+  });
+}
+
+TEST_P(StoreContract, OverwrittenPartsAreCommittedOrUndone) {
+  std::string model(20'000, '.');
+  apply_one(put("text", model, 1));
+  for (unsigned seed = 1; seed <= 150; ++seed) {
+    SCOPED_TRACE("seed " + std::to_string(seed));
+    const std::string before = model;
+    const Script earlier = script({"text"}, [](TransactionView& view) { return std::string(view.get(0).bytes); });
+    earlier->keys[0].reads_part = true;
+    Snapshot snapshot = get_many(earlier->keys, 1 << 24);
+    const Script edits = random_edits(model, seed);
+    write({{}, {edits}});
+    ASSERT_EQ(edits->answer, "agree");
+    ASSERT_TRUE(bytes("text") == model);
+    if (seed % 2 == 0) scan({});
+    run_on_snapshot(*earlier, std::move(snapshot));
+    ASSERT_TRUE(earlier->answer == before) << "a snapshot has changed";
+    if (seed % 3 != 0) continue;
+    // This edit meets no reader.
+    const Script unread = random_edits(model, seed + 1'000);
+    write({{}, {unread}});
+    ASSERT_EQ(unread->answer, "agree");
+  }
 }
 
 TEST_P(StoreContract, AQueuedWriteIsAppliedOnceAfterAnEdit) {

@@ -1,5 +1,5 @@
 // Cuts the power before the syncs of all files and of the directory. So the cuts meet every step of a checkpoint, a stop, a
-// start and the migration. The writes are edits of pages and of a large string, and lists let RocksDB get ahead.
+// start and the migration. The writes are edits of pages and of large strings, and lists let RocksDB get ahead.
 //
 // ARMAZEM_SEEDS=N tries more seeds.
 #include <gtest/gtest.h>
@@ -24,6 +24,7 @@ namespace {
 
 constexpr int listed_numbers = 3'000;
 constexpr std::size_t large_text_bytes = 6'000;
+constexpr std::size_t long_text_bytes = 17'000;  // It is edited in place.
 constexpr int old_keys = 20;
 
 // The steps repeat their letters, so the text sometimes returns to an earlier state.
@@ -32,16 +33,37 @@ void edit_text(std::string& text, int step) {
   text[static_cast<std::size_t>(step % 3) * 2'000] = static_cast<char>('a' + step % 2);
 }
 
-// One batch counts the step, moves a number, edits the text, and writes a key that fills the table.
+// Returns the offsets and texts that a step writes into the long text. It grows, and its old parts return, too.
+std::vector<std::pair<std::size_t, std::string>> parts_of_step(int step) {
+  const auto number = static_cast<std::size_t>(step);
+  return {{long_text_bytes + 3 * number, "end"}, {number % 5 * 3'000, std::to_string(step % 2)}, {9'000 + number, "m"}};
+}
+
+void overwrite_long_text(TransactionView& view, std::size_t key, int step) {
+  if (!view.get(key).live) view.put(key, text_value(""), {}, TransactionView::Write::edit);
+  for (const auto& [offset, part] : parts_of_step(step)) view.overwrite(key, offset, part);
+}
+
+std::string long_text_after(int steps) {
+  std::string text(long_text_bytes + 3 * static_cast<std::size_t>(steps), '\0');
+  for (int step = 0; step < steps; ++step) {
+    for (const auto& [offset, part] : parts_of_step(step)) text.replace(offset, part.size(), part);
+  }
+  return text;
+}
+
+// One batch counts the step, moves a number, edits both texts, and writes a key that fills the table.
 Batch batch_of_step(int step) {
-  const Script edit = script({"text", "filler " + std::to_string(step % 40)}, [step](TransactionView& view) {
-    std::string text(view.get(0).bytes);
-    edit_text(text, step);
-    view.put(0, text_value(text), {}, TransactionView::Write::edit);
-    view.put(1, text_value(std::string(3'000, 'f')), {}, TransactionView::Write::replacement);
-    view.commit();
-    return "";
-  });
+  const Script edit =
+      script({"text", "filler " + std::to_string(step % 40), "long text"}, [step](TransactionView& view) {
+        std::string text(view.get(0).bytes);
+        edit_text(text, step);
+        view.put(0, text_value(text), {}, TransactionView::Write::edit);
+        view.put(1, text_value(std::string(3'000, 'f')), {}, TransactionView::Write::replacement);
+        overwrite_long_text(view, 2, step);
+        view.commit();
+        return "";
+      });
   return {{}, {move_number("from", "to"), edit, increment("steps")}};
 }
 
@@ -88,7 +110,8 @@ class CutsAtSyncs : public RocksdbTest, public testing::WithParamInterface<std::
     std::string text;
     for (int step = 0; step < steps; ++step) edit_text(text, step);
     EXPECT_TRUE(steps == 0 || bytes(store, "text") == text) << "the text is not that of step " << steps;
-    EXPECT_EQ(expect_unbroken_changes(store), 1 + 5 * static_cast<std::uint64_t>(steps));
+    EXPECT_TRUE(steps == 0 || bytes(store, "long text") == long_text_after(steps)) << "after step " << steps;
+    EXPECT_EQ(expect_unbroken_changes(store), 1 + 6 * static_cast<std::uint64_t>(steps));
     return steps;
   }
   // Returns the position of the last one.

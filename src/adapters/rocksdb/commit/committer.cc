@@ -179,7 +179,8 @@ Result<void> Committer::commit() {
 // A write that is not synced is quicker than its hand-over.
 bool Committer::may_defer() const {
   return database_.options().syncs_each_write() && !keeps_ && !batch_->has_removals() &&
-         batch_->bytes() <= deferred_batch_bytes_max && deferred_bytes() + batch_->bytes() <= deferred_bytes_max &&
+         !batch_->operations.borrows() && batch_->bytes() <= deferred_batch_bytes_max &&
+         deferred_bytes() + batch_->bytes() <= deferred_bytes_max &&
          database_.disk().has_spare(copies_on_disk * deferred_bytes_max);
 }
 

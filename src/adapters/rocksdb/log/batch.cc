@@ -123,7 +123,17 @@ void LogBatch::add_record(std::string_view key, std::string_view head, std::stri
 void LogBatch::add_edited_record(std::string_view key, std::string_view head, std::string_view bytes,
                                  std::string_view edit) {
   add({OperationKind::edit, key, edit});
-  Appender(edited_, head.size() + bytes.size() + varint_bytes_max).text(head, bytes);
+  Appender out(edited_, head.size() + bytes.size() + varint_bytes_max + 1);
+  out.text(head, bytes);
+  out.byte(0);
+}
+
+void LogBatch::add_borrowed_record(std::string_view key, std::string_view head, std::string_view bytes,
+                                   std::string_view edit) {
+  add_edited_record(key, head, {}, edit);
+  edited_.back() = 1;
+  borrowed_.push_back(bytes);
+  borrowed_bytes_ += bytes.size();
 }
 
 bool LogBatch::has_touched(std::string_view key) {
@@ -139,9 +149,10 @@ void LogBatch::clear() noexcept {
   changed_.clear();
   operations_.clear();
   edited_.clear();
+  borrowed_.clear();
   if (!touched_.empty()) touched_.clear();
   must_sync = false;
-  position = next_changed_ = touched_until_ = 0;
+  position = next_changed_ = touched_until_ = borrowed_bytes_ = 0;
 }
 
 }  // namespace armazem::rocks

@@ -35,6 +35,8 @@ class LogBatch {
   void add_record(std::string_view key, std::string_view head, std::string_view bytes);
   // The log gets only the edit. Its base must be what earlier batches have left, so `has_touched` must be false.
   void add_edited_record(std::string_view key, std::string_view head, std::string_view bytes, std::string_view edit);
+  // The same, but it borrows the value's bytes. So the batch must be written before they change.
+  void add_borrowed_record(std::string_view key, std::string_view head, std::string_view bytes, std::string_view edit);
   // Returns true if an operation has this key. Very rarely, it is true otherwise.
   [[nodiscard]] bool has_touched(std::string_view key);
 
@@ -42,8 +44,9 @@ class LogBatch {
 
   [[nodiscard]] bool empty() const noexcept { return operations_.empty() && changes_.empty(); }
   // It includes the whole records of edits, which the tables will get.
-  [[nodiscard]] std::size_t bytes() const noexcept { return changes_.size() + operations_.size() + edited_.size(); }
-  [[nodiscard]] std::size_t edited_bytes() const noexcept { return edited_.size(); }
+  [[nodiscard]] std::size_t bytes() const noexcept { return changes_.size() + operations_.size() + edited_bytes(); }
+  [[nodiscard]] std::size_t edited_bytes() const noexcept { return edited_.size() + borrowed_bytes_; }
+  [[nodiscard]] bool borrows() const noexcept { return !borrowed_.empty(); }
   [[nodiscard]] std::size_t capacity() const noexcept {
     return changes_.capacity() + operations_.capacity() + edited_.capacity();
   }
@@ -56,8 +59,14 @@ class LogBatch {
   void for_each(const Use& use) const {
     OperationReader reader(changes_, operations_);
     ByteReader edited(edited_);
+    auto borrowed = borrowed_.begin();
     for (Operation one; reader.next(one); use(one)) {
-      if (one.kind == OperationKind::edit) one = {OperationKind::record, one.key, edited.take(edited.varint())};
+      if (one.kind != OperationKind::edit) continue;
+      const std::string_view edit = one.head;
+      one = {OperationKind::record, one.key, edited.take(edited.varint())};
+      if (edited.byte() == 0) continue;
+      one.rest = *borrowed++;
+      one.edit = edit;
     }
   }
 
@@ -80,7 +89,9 @@ class LogBatch {
   std::vector<ChangedRecord> changed_;
   std::size_t next_changed_ = 0;
   std::string operations_;
-  std::string edited_;
+  std::string edited_;  // For each edit, it has the record as a text, and a byte that is 1 if its value is borrowed.
+  std::vector<std::string_view> borrowed_;
+  std::size_t borrowed_bytes_ = 0;
   // Only `has_touched` fills these, so most batches pay nothing for them.
   boost::unordered_flat_set<std::size_t> touched_;
   std::size_t touched_until_ = 0;

@@ -5,7 +5,9 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstring>
+#include <vector>
 
+#include "core/assert.h"
 #include "core/byte_codec.h"
 #include "core/page.h"
 
@@ -14,9 +16,39 @@ namespace {
 
 constexpr std::size_t base_checksum_bytes = sizeof(std::uint64_t);
 
-std::uint64_t checksum_of_base(std::string_view base) noexcept {
-  return crc64_ecma_refl(0, reinterpret_cast<const unsigned char*>(base.data()), base.size());
+std::uint64_t checksum_of(std::string_view bytes) noexcept {
+  return crc64_ecma_refl(0, reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size());
 }
+
+void begin_edit(RecordParts base, bool is_page, std::string& edit) {
+  const std::string_view whole(base.head.begin(), base.head.size() + base.value.size());
+  const std::string_view checked = is_page ? whole : base.head;
+  edit.clear();
+  put_varint(edit, whole.size());
+  put_varint(edit, checked.size());
+  put_u64(edit, checksum_of(checked));
+}
+
+// Takes the name of the edit's base, and returns whether it is this one.
+bool take_base(ByteReader& in, std::string_view base) noexcept {
+  const std::uint64_t size = in.varint();
+  const std::uint64_t checked_bytes = in.varint();
+  const std::uint64_t checksum = get_u64(in.take(base_checksum_bytes));
+  return size == base.size() && checksum == checksum_of(base.substr(0, checked_bytes));
+}
+
+struct EditPiece {
+  static EditPiece take(ByteReader& in) noexcept { return {in.take(in.varint()), in.varint(), in.varint()}; }
+  void append_to(std::string& edit) const {
+    put_text(edit, text);
+    put_varint(edit, offset);
+    put_varint(edit, length);
+  }
+
+  std::string_view text;
+  std::uint64_t offset = 0;
+  std::uint64_t length = 0;
+};
 
 // Returns how many of `most` bytes agree. `agree(done, count)` compares the next ones. Large steps come first, because
 // memcmp is many times faster than a loop.
@@ -44,12 +76,8 @@ struct KeptEnds {
   // `text` comes before the part, and `first` is where the whole base begins.
   void append_pieces(std::string_view text, const char* first, std::string& edit) const {
     const auto offset = static_cast<std::size_t>(base.data() - first);
-    put_text(edit, text);
-    put_varint(edit, offset);
-    put_varint(edit, front);
-    put_text(edit, middle);
-    put_varint(edit, offset + base.size() - back);
-    put_varint(edit, back);
+    EditPiece{text, offset, front}.append_to(edit);
+    EditPiece{middle, offset + base.size() - back, back}.append_to(edit);
   }
 
   std::string_view base;
@@ -75,14 +103,10 @@ struct PageParts {
 bool make_edit(RecordParts base, RecordParts result, bool is_page, std::string& edit) {
   const char* const first = base.head.data();
   const std::size_t middle_bytes_max = result.value.size() / 2;
-  const auto begin = [&] {
-    edit.clear();
-    put_u64(edit, checksum_of_base({first, base.head.size() + base.value.size()}));
-  };
   if (!is_page) {
     const KeptEnds value(base.value, result.value);
     if (value.middle.size() > middle_bytes_max) return false;
-    begin();
+    begin_edit(base, false, edit);
     value.append_pieces(result.head, first, edit);
     return true;
   }
@@ -91,27 +115,62 @@ bool make_edit(RecordParts base, RecordParts result, bool is_page, std::string& 
   const KeptEnds ends(before.ends, after.ends);
   const KeptEnds entries(before.entries, after.entries);
   if (ends.middle.size() + entries.middle.size() > middle_bytes_max) return false;
-  begin();
-  put_text(edit, result.head);
-  edit.append(2, '\0');  // No part of the base follows the head.
+  begin_edit(base, true, edit);
+  EditPiece{result.head}.append_to(edit);
   ends.append_pieces(after.header, first, edit);
   entries.append_pieces({}, first, edit);
   return true;
 }
 
+bool make_edit_of_parts(RecordParts base, RecordParts result, std::span<const ValuePart> parts, std::string& edit) {
+  ARMAZEM_ASSERT(result.value.size() >= base.value.size());
+  std::vector<ValuePart> sorted(parts.begin(), parts.end());
+  sorted.push_back({base.value.size(), result.value.size()});
+  std::ranges::sort(sorted, {}, &ValuePart::begin);
+  begin_edit(base, false, edit);
+  std::string_view text = result.head;
+  std::size_t done = 0;  // The pieces and `text` have this much of the value.
+  for (const ValuePart part : sorted) {
+    const std::size_t begin = std::max(part.begin, done);
+    EditPiece{text, base.head.size() + std::min(done, base.value.size()), begin - done}.append_to(edit);
+    done = std::max(part.end, begin);
+    text = result.value.substr(begin, done - begin);
+    if (edit.size() + text.size() > result.value.size() / 2) return false;
+  }
+  EditPiece{text}.append_to(edit);
+  return true;
+}
+
 Edited apply_edit(std::string_view base, std::string_view edit, std::string& result) {
   ByteReader in(edit);
-  const std::uint64_t checksum = get_u64(in.take(base_checksum_bytes));
-  if (in.ok() && checksum != checksum_of_base(base)) return Edited::other_base;
+  if (!take_base(in, base)) return in.ok() ? Edited::other_base : Edited::damaged;
   result.clear();
   while (in.ok() && !in.rest().empty()) {
-    result.append(in.take(in.varint()));
+    const EditPiece piece = EditPiece::take(in);
     ByteReader old(base);
-    old.take(in.varint());
-    result.append(old.take(in.varint()));
+    old.take(piece.offset);
+    result.append(piece.text).append(old.take(piece.length));
     if (!old.ok()) return Edited::damaged;
   }
   return in.ok() ? Edited::done : Edited::damaged;
+}
+
+bool apply_edit_in_place(std::span<char> memory, std::size_t base_bytes, std::string_view edit) noexcept {
+  ByteReader in(edit);
+  if (base_bytes > memory.size() || !take_base(in, {memory.data(), base_bytes})) return false;
+  std::size_t at = 0;
+  for (ByteReader checked = in; !checked.rest().empty();) {
+    const EditPiece piece = EditPiece::take(checked);
+    at += piece.text.size();
+    if (!checked.ok() || (piece.length > 0 && piece.offset != at)) return false;
+    at += piece.length;
+  }
+  if (at != memory.size()) return false;
+  for (at = 0; !in.rest().empty();) {
+    const EditPiece piece = EditPiece::take(in);
+    at += piece.text.copy(memory.subspan(at).data(), piece.text.size()) + piece.length;
+  }
+  return true;
 }
 
 }  // namespace armazem::rocks

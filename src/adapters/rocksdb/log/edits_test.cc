@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <random>
 #include <string>
 #include <vector>
@@ -43,6 +44,37 @@ TEST(Edits, ASpliceOfAStringCostsAboutWhatItAdds) {
     const std::size_t bytes = expect_round_trip(random_letters(head_bytes, random) + value,
                                                 random_letters(head_bytes, random) + changed, false);
     EXPECT_TRUE(bytes > 0 && bytes < added.size() + 80) << "seed " << seed << ": " << bytes;
+  }
+}
+
+TEST(Edits, KnownPartsCostWhatTheyHaveAndApplyInPlace) {
+  for (unsigned seed = 1; seed <= 300; ++seed) {
+    SCOPED_TRACE("seed " + std::to_string(seed));
+    std::mt19937 random(seed);
+    const std::string base = random_letters(head_bytes + 5'000, random);
+    std::string value = base.substr(head_bytes) + random_letters(seed % 3 * 20, random);
+    std::vector<ValuePart> parts;
+    for (auto left = random() % 10; left > 0; --left) {
+      const std::size_t begin = random() % 2 == 0 ? value.size() - random() % 60 : random() % value.size();
+      const std::size_t count = std::min<std::size_t>(random() % 30, value.size() - begin);
+      value.replace(begin, count, random_letters(count, random));
+      parts.push_back({begin, begin + count});
+    }
+    const bool moves = seed % 5 == 0;
+    const std::string head = random_letters(head_bytes + (moves ? 17 : 0), random);
+    std::string edit;
+    ASSERT_TRUE(make_edit_of_parts(parts_of(base), {head, value}, parts, edit));
+    EXPECT_LT(edit.size(), 120 + 40 * parts.size());
+    std::string applied;
+    EXPECT_EQ(apply_edit(base, edit, applied), Edited::done);
+    EXPECT_EQ(applied, head + value);
+
+    std::string memory = base;
+    memory.resize(applied.size());
+    const std::string untouched = memory;
+    EXPECT_EQ(apply_edit_in_place(memory, base.size(), edit), !moves);
+    EXPECT_EQ(memory, moves ? untouched : applied);
+    EXPECT_FALSE(apply_edit_in_place(applied, base.size(), edit)) << "it has another base";
   }
 }
 

@@ -25,12 +25,16 @@ enum class OperationKind : std::uint8_t {
   edit = 7,  // The record results from the one before it (edits.h).
 };
 
+// A string above this size is not copied for a read or an edit of a part (docs/design/log.md).
+inline constexpr std::size_t small_value_bytes_max = std::size_t{16} << 10;
+
 // Its value is `head` followed by `rest`.
 struct Operation {
   OperationKind kind = OperationKind::record;
   std::string_view key;
   std::string_view head = {};
   std::string_view rest = {};
+  std::string_view edit = {};  // If it is given, it makes the same value of the key's last one.
 
   [[nodiscard]] std::size_t value_bytes() const noexcept { return head.size() + rest.size(); }
 };
@@ -62,7 +66,7 @@ class OperationReader {
   [[nodiscard]] bool next(Operation& one) noexcept {
     if (in_.rest().empty()) return false;
     one.kind = static_cast<OperationKind>(in_.byte());
-    one.rest = {};
+    one.rest = one.edit = {};
     if (one.kind == OperationKind::record_of_change) {
       const std::uint64_t key_at = in_.varint();
       one.kind = OperationKind::record;

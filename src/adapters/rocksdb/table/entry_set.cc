@@ -5,6 +5,7 @@
 #include <new>
 #include <utility>
 
+#include "adapters/rocksdb/log/edits.h"
 #include "core/assert.h"
 
 namespace armazem::rocks {
@@ -29,10 +30,12 @@ void TableEntry::destroy(TableEntry* entry) noexcept {
 }
 
 void TableEntry::set(const Operation& operation, std::uint64_t of_position) noexcept {
+  char* const first = text() + key_bytes;
   position = of_position;
   kind = operation.kind;
-  value_bytes = static_cast<std::uint32_t>(operation.value_bytes());
-  char* const first = text() + key_bytes;
+  is_used_in_parts = !operation.edit.empty();
+  const std::size_t base_bytes = std::exchange(value_bytes, static_cast<std::uint32_t>(operation.value_bytes()));
+  if (is_used_in_parts && apply_edit_in_place({first, value_bytes}, base_bytes, operation.edit)) return;
   operation.rest.copy(first + operation.head.copy(first, operation.head.size()), operation.rest.size());
 }
 

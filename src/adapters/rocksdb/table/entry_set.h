@@ -46,6 +46,7 @@ struct TableEntry {
   bool is_in_set : 1 = false;
   bool is_written : 1 = false;  // It comes from the writer, and not from the disk.
   bool was_used : 1 = false;  // The search for an entry to evict passes it once.
+  bool is_used_in_parts : 1 = false;  // So it may stay when it is clean, although it is large.
 
  private:
   [[nodiscard]] const char* text() const noexcept { return reinterpret_cast<const char*>(this + 1); }

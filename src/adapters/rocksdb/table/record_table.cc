@@ -14,6 +14,8 @@ TablePart part_of(const Operation& operation) noexcept {
   return operation.key.starts_with(page_key_prefix) ? TablePart::pages : TablePart::keys;
 }
 
+bool is_large(const TableEntry& entry) noexcept { return entry.value_bytes > small_value_bytes_max; }
+
 // A value that has become much smaller gives its memory back.
 bool suits(const TableEntry& entry, std::size_t value_bytes) noexcept {
   constexpr std::size_t unused_bytes_max = 128;
@@ -50,22 +52,42 @@ RecordTable::Reading::~Reading() {
 }
 
 // A later batch's entry is either still here, or has raised `evicted_position`.
-bool RecordTable::offer(std::string_view key, std::optional<Operation> stored, std::uint64_t position) {
+bool RecordTable::offer(std::string_view key, std::optional<Operation> stored, std::uint64_t position,
+                        bool is_used_in_parts) {
   const Hashed hashed = hash_of(KeySpace::records, key);
   Shard& shard = shards_[hashed.shard];
-  const MutexLock lock(shard.mutex);
+  MutexLock lock(shard.mutex);
   EntrySet::Slot& slot = shard.entries.slot_of(hashed.hash, KeySpace::records, key);
   if (slot.entry != nullptr) return slot.entry->position <= position;
   if (shard.evicted_position > position) return false;
-  if (!stored || stored->value_bytes() > small_value_bytes_max) return true;
+  const std::size_t bytes_max = std::max(small_value_bytes_max, is_used_in_parts ? large_bytes_max() : 0);
+  if (!stored || stored->value_bytes() > bytes_max) return true;
   TableEntry& entry = *TableEntry::make(key, stored->value_bytes());
   entry.hash = hashed.hash;
   entry.shard = hashed.shard;
   entry.set(*stored, shard.evicted_position);
   shard.entries.fill(slot, entry);
-  shard.clean_bytes += entry.memory();
+  count_as_clean(shard, entry);
   evict(shard);
+  lock.unlock();
+  evict_large();
   return true;
+}
+
+std::shared_ptr<const void> RecordTable::lend(std::shared_ptr<RecordTable> table, const Held& held) {
+  constexpr std::uint16_t lending_readers_max = 30'000;
+  struct Loan {
+    Loan(std::shared_ptr<RecordTable> of, TableEntry& entry) noexcept
+        : owner(std::move(of)), reading{owner->shards_[entry.shard], entry} {}
+    std::shared_ptr<RecordTable> owner;
+    Reading reading;
+  };
+  TableEntry& entry = *held.entry;
+  const MutexLock lock(table->shards_[entry.shard].mutex);
+  if (entry.readers >= lending_readers_max) return nullptr;
+  ++entry.readers;
+  entry.is_used_in_parts = true;
+  return std::make_shared<Loan>(std::move(table), entry);
 }
 
 void RecordTable::trust(std::string_view key) {
@@ -115,6 +137,7 @@ void RecordTable::apply(std::span<const Operation> operations, std::uint64_t pos
     changed_bytes_[part] = static_cast<std::size_t>(
         std::max<std::ptrdiff_t>(0, static_cast<std::ptrdiff_t>(changed_bytes_[part] + growths[part].bytes)));
   }
+  evict_large();
 }
 
 void RecordTable::write(const Operation& operation, Hashed hashed, std::uint64_t position, DirtyList& list,
@@ -129,7 +152,7 @@ void RecordTable::write(const Operation& operation, Hashed hashed, std::uint64_t
   if (is_reused && is_listed) return old->set(operation, position);
 
   TableEntry& entry = is_reused ? *old : *TableEntry::make(operation.key, room_after(old, operation.value_bytes()));
-  if (old != nullptr && !old->is_dirty) shard.clean_bytes -= old->memory();
+  if (old != nullptr && !old->is_dirty) stop_counting_as_clean(shard, *old);
   if (is_listed) {
     growth.bytes -= old->memory();
     old->is_dirty = false;
@@ -178,11 +201,13 @@ void RecordTable::release(TablePart part, std::size_t count) {
       destroy_if_unused(*entry);
       continue;
     }
-    shard.clean_bytes += entry->memory();
+    count_as_clean(shard, *entry);
     const bool has_value = entry->kind == OperationKind::record || entry->kind == OperationKind::tombstone;
-    if (!has_value || entry->value_bytes > small_value_bytes_max) remove(shard, *entry);
+    const bool may_stay = !is_large(*entry) || (entry->is_used_in_parts && entry->memory() <= large_bytes_max());
+    if (!has_value || !may_stay) remove(shard, *entry);
     evict(shard);
   }
+  evict_large();
   list.released += count;
   if (list.released < list.frozen.size()) return;
   list.frozen.clear();
@@ -202,12 +227,12 @@ void RecordTable::for_each_dirty(const std::function<void(const TableEntry&)>& u
 
 // Clean entries always get an eighth of the bound. With less, the search would mostly meet dirty ones.
 void RecordTable::evict(Shard& shard) {
-  const std::size_t left = sizes_.bytes_max - std::min(sizes_.bytes_max, dirty_bytes());
+  const std::size_t left = sizes_.bytes_max - std::min(sizes_.bytes_max, dirty_bytes() + large_bytes_);
   const std::size_t bound = clean_bytes_max_.load(std::memory_order_relaxed);
   const std::size_t clean_bytes_max = std::min(std::max(left, sizes_.bytes_max / 8), bound) >> shard_bits;
   while (shard.clean_bytes > clean_bytes_max) {
     TableEntry* const entry = shard.entries.next_in_turn();
-    if (entry == nullptr || entry->is_dirty) continue;
+    if (entry == nullptr || entry->is_dirty || is_large(*entry)) continue;
     if (entry->was_used) {
       entry->was_used = false;
     } else {
@@ -216,8 +241,40 @@ void RecordTable::evict(Shard& shard) {
   }
 }
 
+// One such entry may exceed the share of a shard, so the shards give them up in turn.
+void RecordTable::evict_large() {
+  while (large_bytes_ > 0 && large_bytes_ > large_bytes_max()) {
+    Shard& shard = shards_[next_large_shard_++ % shards_.size()];
+    const MutexLock lock(shard.mutex);
+    if (!shard.large.empty()) remove(shard, *shard.large.front());
+  }
+}
+
+std::size_t RecordTable::large_bytes_max() const noexcept {
+  const std::size_t left = sizes_.bytes_max - std::min(sizes_.bytes_max, dirty_bytes());
+  return std::min({sizes_.bytes_max / 4, left, clean_bytes_max_.load(std::memory_order_relaxed) / 4});
+}
+
+void RecordTable::count_as_clean(Shard& shard, TableEntry& entry) {
+  if (is_large(entry)) {
+    shard.large.push_back(&entry);
+    large_bytes_ += entry.memory();
+  } else {
+    shard.clean_bytes += entry.memory();
+  }
+}
+
+void RecordTable::stop_counting_as_clean(Shard& shard, TableEntry& entry) {
+  if (is_large(entry)) {
+    std::erase(shard.large, &entry);
+    large_bytes_ -= entry.memory();
+  } else {
+    shard.clean_bytes -= entry.memory();
+  }
+}
+
 void RecordTable::remove(Shard& shard, TableEntry& entry) {
-  shard.clean_bytes -= entry.memory();
+  stop_counting_as_clean(shard, entry);
   shard.evicted_position = std::max(shard.evicted_position, entry.position);
   shard.entries.erase(entry);
   destroy_if_unused(entry);
@@ -247,7 +304,7 @@ std::size_t RecordTable::dirty_bytes() const noexcept {
 }
 
 std::size_t RecordTable::bytes() const {
-  std::size_t sum = dirty_bytes();
+  std::size_t sum = dirty_bytes() + large_bytes_;
   for (const Shard& shard : shards_) {
     const MutexLock lock(shard.mutex);
     sum += shard.clean_bytes;

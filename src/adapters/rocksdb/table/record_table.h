@@ -1,7 +1,8 @@
 // The newest state of each key that was written or read lately. Finding one here costs a tenth of a lookup in RocksDB.
 //
 // An entry is *dirty* while RocksDB lacks it, and stays until then. So a key that is written again and again reaches RocksDB
-// only once. Small clean entries stay while there is room, and a clock evicts them.
+// only once. Small clean entries stay while there is room, and a clock evicts them. Large ones stay only if they are
+// read or edited in parts, and share a quarter of the room.
 //
 // Each entry has the position of its batch. A reader names the position as of which it reads, and learns if a later batch
 // has overtaken it. So the reads of one moment need no lock against the writer.
@@ -15,6 +16,7 @@
 #include <cstdint>
 #include <functional>
 #include <limits>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -54,6 +56,7 @@ class RecordTable {
     OperationKind kind;
     std::string_view value;
     bool is_written;  // The writer has made it, so it needs no check.
+    TableEntry* entry = nullptr;
   };
 
   // Calls `use(Held)` if it returns `yes`. No lock is held meanwhile, so `use` may call the table again.
@@ -66,7 +69,7 @@ class RecordTable {
     if (entry == nullptr) return Found::no;
     if (entry->position > position) return Found::overtaken;
     if (!entry->was_used) entry->was_used = true;
-    const Held held{entry->kind, entry->value(), entry->is_written};
+    const Held held{entry->kind, entry->value(), entry->is_written, entry};
     ++entry->readers;
     lock.unlock();
     const Reading read{shard, *entry};
@@ -74,7 +77,11 @@ class RecordTable {
     return Found::yes;
   }
   // Call it with what RocksDB has answered after `find` said `no`. Returns false if that may be newer than `position`.
-  [[nodiscard]] bool offer(std::string_view key, std::optional<Operation> stored, std::uint64_t position);
+  [[nodiscard]] bool offer(std::string_view key, std::optional<Operation> stored, std::uint64_t position,
+                           bool is_used_in_parts = false);
+  // Call it during `use`, for a read of a part. The value stays valid while the result lives, and so does the table. It
+  // returns null if the entry has too many readers.
+  [[nodiscard]] static std::shared_ptr<const void> lend(std::shared_ptr<RecordTable> table, const Held& held);
   // Notes that the page has passed its checks.
   void trust(std::string_view key);
   // Brings the records of the first keys into the processor's cache. Their misses overlap, whereas those of `find` come
@@ -109,7 +116,6 @@ class RecordTable {
 
  private:
   static constexpr unsigned shard_bits = 6;
-  static constexpr std::size_t small_value_bytes_max = std::size_t{16} << 10;  // Larger ones stay only while dirty.
 
   struct Hashed {
     std::uint32_t hash;
@@ -118,7 +124,8 @@ class RecordTable {
   struct alignas(64) Shard {
     mutable Mutex mutex;
     EntrySet entries;  // The mutex guards it, except where it says otherwise.
-    std::size_t clean_bytes GUARDED_BY(mutex) = 0;
+    std::size_t clean_bytes GUARDED_BY(mutex) = 0;  // It counts only the small entries.
+    std::vector<TableEntry*> large GUARDED_BY(mutex);  // These are clean, and the oldest is first.
     std::uint64_t evicted_position GUARDED_BY(mutex) = 0;  // No entry of a later batch has left the shard.
   };
   // Ends the use of an entry without the lock.
@@ -153,7 +160,11 @@ class RecordTable {
   void prefetch_entries(std::span<const Hashed> keys);
   void write(const Operation& operation, Hashed hashed, std::uint64_t position, DirtyList& list, Growth& growth);
   void evict(Shard& shard) REQUIRES(shard.mutex);
-  static void remove(Shard& shard, TableEntry& entry) REQUIRES(shard.mutex);
+  void evict_large();
+  [[nodiscard]] std::size_t large_bytes_max() const noexcept;
+  void count_as_clean(Shard& shard, TableEntry& entry) REQUIRES(shard.mutex);
+  void stop_counting_as_clean(Shard& shard, TableEntry& entry) REQUIRES(shard.mutex);
+  void remove(Shard& shard, TableEntry& entry) REQUIRES(shard.mutex);
   static void destroy_if_unused(TableEntry& entry) noexcept;
 
   const Sizes sizes_;
@@ -162,6 +173,8 @@ class RecordTable {
   std::array<Shard, std::size_t{1} << shard_bits> shards_;
   std::array<DirtyList, all_parts.size()> lists_;
   std::array<std::size_t, all_parts.size()> changed_bytes_{};
+  std::atomic<std::size_t> large_bytes_{0};  // It counts the clean entries that are large.
+  std::atomic<std::size_t> next_large_shard_{0};
 };
 
 }  // namespace armazem::rocks

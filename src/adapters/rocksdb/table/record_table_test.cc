@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <map>
+#include <memory>
 #include <optional>
 #include <random>
 #include <string>
@@ -123,6 +124,38 @@ TEST(RecordTable, ALargeValueStaysAsItIsWhileItIsRead) {
     EXPECT_EQ(held.value, first);
   });
   EXPECT_LT(table.bytes(), first.size() + second.size());
+}
+
+TEST(RecordTable, LargeValuesStayWithinAQuarterIfTheyAreUsedInParts) {
+  RecordTable table({.bytes_max = std::size_t{1} << 20});
+  const std::string value(100'000, 'v');
+  const auto stays = [&](const std::string& key, bool is_used_in_parts) {
+    EXPECT_TRUE(table.offer(key, Operation{OperationKind::record, key, value}, 0, is_used_in_parts));
+    return table.bytes() > 0;
+  };
+  EXPECT_FALSE(stays("whole", false));
+  for (int i = 0; i < 50; ++i) {
+    EXPECT_TRUE(stays(std::to_string(i), true));
+    EXPECT_LE(table.bytes(), table.bytes_max() / 4);
+  }
+}
+
+TEST(RecordTable, ALentValueOutlivesLaterWritesAndTheOwnerOfTheTable) {
+  auto table = std::make_shared<RecordTable>(RecordTable::Sizes{.bytes_max = std::size_t{1} << 20});
+  const auto write = [&table](const std::string& value, std::uint64_t position) {
+    const Operation operation{OperationKind::record, "key", value};
+    table->apply({&operation, 1}, position);
+  };
+  write(std::string(100'000, '1'), 1);
+  std::shared_ptr<const void> loan;
+  std::string_view lent;
+  table->find(KeySpace::records, "key", 1, [&](const RecordTable::Held& held) {
+    loan = RecordTable::lend(table, held);
+    lent = held.value;
+  });
+  write(std::string(100'000, '2'), 2);
+  table.reset();
+  EXPECT_EQ(lent, std::string(100'000, '1'));
 }
 
 }  // namespace

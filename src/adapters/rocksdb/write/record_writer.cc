@@ -22,6 +22,7 @@ RecordWriter::RecordWriter(Committer& committer, Stager& stager, Burial& burial,
       batch_clock_(batch_clock),
       time_(time),
       checks_absent_keys_(options.checks_key_filter),
+      spare_values_(options.block_cache_bytes / 16),
       pop_mark_(options.path + "/POPPED") {
   // Jobs of the last run may still be out. But one start after the other must not give the reserve away.
   std::error_code ignored;
@@ -154,6 +155,7 @@ Result<RecordWriter::StepEnd> RecordWriter::write_step(const StepRequest& reques
   committer_.batch().in_progress = std::move(in_progress);
   if (auto committed = commit(request, result); !committed) return fail(std::move(committed.error()));
   source.trust_checked_pages(step.workspace());
+  spare_values_.keep(step.workspace());
   step.name_used_keys(result);
   // So watches know all deletes of a small range before the answer.
   if (!step.workspace().removed_ranges().empty()) burial_.bury_some();
@@ -177,7 +179,8 @@ bool RecordWriter::stage_changes(Workspace& workspace, std::uint64_t now_ms) {
       return one.keys.contains(key) && database_flushed_by(one.keys);
     };
     if (std::ranges::any_of(removed, flushes_it)) before.weight = {};
-    stager_.stage_write(key, *slot.record, slot.bytes(), before, now_ms);
+    stager_.stage_slot(slot, before, now_ms);
+    spare_values_.forget(slot);
     if (!eviction_.is_on() || !stager_.tally.covers(key)) return;
     const std::uint64_t bytes = weight_of(key, *slot.record, slot.bytes()).bytes;
     if (bytes > before.weight.bytes) largest_bytes = std::max(largest_bytes, bytes);
@@ -323,7 +326,7 @@ void RecordWriter::take(WriteStep::Load load, std::string_view stored, std::size
   if (!load.with_value) return;
   room -= std::min(room, head->value.size());
   slot.has_value = room > 0;
-  if (slot.has_value) slot.record->value.bytes = head->value;
+  if (slot.has_value) spare_values_.fill(slot, head->value);
 }
 
 }  // namespace armazem::rocks

@@ -12,6 +12,7 @@
 #include "adapters/rocksdb/limit/eviction.h"
 #include "adapters/rocksdb/sweep/burial.h"
 #include "adapters/rocksdb/write/reserve_pass.h"
+#include "adapters/rocksdb/write/spare_values.h"
 #include "adapters/rocksdb/write/stager.h"
 #include "ports/overwrites.h"
 
@@ -73,6 +74,7 @@ class RecordWriter {
   const TimeSource& time_;
   const bool checks_absent_keys_;
   const SeededHash hash_;
+  SpareValues spare_values_;
   std::vector<Before> before_;  // by Slot::index
   ReservePass* reserve_pass_ = nullptr;  // It is set during a step that uses the reserve.
   const std::string pop_mark_;  // This file exists if the store has ever served a pop.

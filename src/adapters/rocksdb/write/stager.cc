@@ -70,7 +70,7 @@ bool Stager::is_expiry_announced(std::string_view key, const Record& record) con
 
 // A session that is renewed a thousand times changes the index once, because the sweep moves an early entry.
 void Stager::stage_write(std::string_view key, const Record& record, std::string_view bytes, const Before& before,
-                         std::uint64_t now_ms) {
+                         std::uint64_t now_ms, EditedParts edited) {
   batch().garbage_bytes += before.value_bytes - std::min(before.value_bytes, bytes.size());
   if (tally.covers(key)) tally.replace(key, before.weight, weight_of(key, record, bytes));
   // No import or repeated request can name an internal key, so it needs no tombstone.
@@ -80,14 +80,19 @@ void Stager::stage_write(std::string_view key, const Record& record, std::string
   const std::uint64_t entry = before.place.value_or(0) - before.lead_ms;
   const bool entry_waits = lane_of(entry) == Lane::expiry && entry > place_in(Lane::expiry, now_ms);
   if (entry_waits && place && lane_of(*place) == Lane::expiry && *place >= entry) {
-    return stage_record(key, record, bytes, *place - entry);
+    return stage_record(key, record, bytes, *place - entry, edited);
   }
-  stage_record(key, record, bytes);
+  stage_record(key, record, bytes, 0, edited);
   if (place == before.place && before.lead_ms == 0) return;
   if (before.place) batch().remove_place(numbered_key(entry_waits ? entry : *before.place, key));
   if (!place) return;
   stage_place(key, *place);
   ++entries_added_;
+}
+
+void Stager::stage_slot(const Slot& slot, const Before& before, std::uint64_t now_ms) {
+  const EditedParts edited = slot.is_value_replaced ? nullptr : &slot.overwritten;
+  stage_write(slot.key->text(), *slot.record, slot.bytes(), before, now_ms, edited);
 }
 
 void Stager::stage_internal_deletion(std::string_view key, const Before& before) {
@@ -121,7 +126,8 @@ void Stager::stage_pages(Workspace& workspace, std::uint64_t now_ms) {
   });
 }
 
-void Stager::stage_record(std::string_view key, const Record& record, std::string_view bytes, std::uint64_t lead_ms) {
+void Stager::stage_record(std::string_view key, const Record& record, std::string_view bytes, std::uint64_t lead_ms,
+                          EditedParts edited) {
   stored_keys.note(key, record);
   head_.clear();
   append_head(head_, record, lead_ms, record.tombstone ? 0 : removals.number_for(key));
@@ -131,23 +137,27 @@ void Stager::stage_record(std::string_view key, const Record& record, std::strin
   } else if (logged_whole(bytes)) {
     batch().operations.add_record(key, head_, bytes);
   } else {
-    stage_large(key, head_, bytes, false);
+    stage_large(key, head_, bytes, false, edited);
   }
 }
 
 // It never reads the disk for a base. A page that has changed was checked before.
-void Stager::stage_large(std::string_view key, std::string_view head, std::string_view bytes, bool is_page) {
+void Stager::stage_large(std::string_view key, std::string_view head, std::string_view bytes, bool is_page,
+                         EditedParts edited) {
   LogBatch& operations = batch().operations;
   bool has_edit = false;
   const auto compare = [&](std::string_view stored, bool /*is_checked*/) {
     const Result<StoredRecord> base = decode_head(stored);
     if (!base) return;
     const RecordParts parts{stored.substr(0, stored.size() - base->value.size()), base->value};
-    has_edit = make_edit(parts, {head, bytes}, is_page, edit_);
+    has_edit = edited != nullptr ? make_edit_of_parts(parts, {head, bytes}, *edited, edit_)
+                                 : make_edit(parts, {head, bytes}, is_page, edit_);
   };
   if (logs_edits_ && bytes.size() >= edited_bytes_min && !operations.has_touched(key))
     committer_.find_in_memory(key, compare);
-  if (has_edit) {
+  if (has_edit && edited != nullptr && bytes.size() > small_value_bytes_max) {
+    operations.add_borrowed_record(key, head, bytes, edit_);
+  } else if (has_edit) {
     operations.add_edited_record(key, head, bytes, edit_);
   } else {
     operations.add({OperationKind::record, key, head, bytes});

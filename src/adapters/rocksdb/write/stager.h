@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "adapters/rocksdb/commit/committer.h"
 #include "adapters/rocksdb/limit/key_tally.h"
@@ -31,6 +32,9 @@ struct Before {
 
 class Stager {
  public:
+  // It points to Slot::overwritten, and is null if the value was replaced.
+  using EditedParts = const std::vector<ValuePart>*;
+
   // `committer` and `time` must outlive it.
   Stager(Committer& committer, const TimeSource& time, const RocksdbOptions& options);
 
@@ -48,7 +52,9 @@ class Stager {
 
   // These keep the index and the tally right.
   void stage_write(std::string_view key, const Record& record, std::string_view bytes, const Before& before,
-                   std::uint64_t now_ms);
+                   std::uint64_t now_ms, EditedParts edited = nullptr);
+  // The slot must stay as it is until the commit.
+  void stage_slot(const Slot& slot, const Before& before, std::uint64_t now_ms);
   void stage_internal_deletion(std::string_view key, const Before& before);
   void stage_pages(Workspace& workspace, std::uint64_t now_ms);
   // Turns a record that is evicted, or that a removed range hides, into its tombstone.
@@ -57,7 +63,8 @@ class Stager {
   void charge_sweep() noexcept { sweep_debt.add_batch(std::exchange(entries_added_, 0)); }
 
   // These leave both to the caller.
-  void stage_record(std::string_view key, const Record& record, std::string_view bytes, std::uint64_t lead_ms = 0);
+  void stage_record(std::string_view key, const Record& record, std::string_view bytes, std::uint64_t lead_ms = 0,
+                    EditedParts edited = nullptr);
   void stage_removal(std::string_view key);
   void stage_place(std::string_view key, std::uint64_t place);
   // Takes a value out of the tally. Call it before its end is staged.
@@ -78,7 +85,8 @@ class Stager {
  private:
   [[nodiscard]] StagedBatch& batch() noexcept { return committer_.batch(); }
   // Stages a page or a large value, as an edit if that pays.
-  void stage_large(std::string_view key, std::string_view head, std::string_view bytes, bool is_page);
+  void stage_large(std::string_view key, std::string_view head, std::string_view bytes, bool is_page,
+                   EditedParts edited = nullptr);
 
   Committer& committer_;
   const TimeSource& time_;
