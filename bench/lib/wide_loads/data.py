@@ -15,6 +15,7 @@ Command = tuple[object, ...]
 ITEMS_PER_COMMAND = 500
 COMMANDS_PER_PIPELINE = 200
 STRING_BYTES_PER_MEMBER = 10
+PENDING_PER_CONSUMER = 50_000  # The server allows twice as many.
 
 
 def send_checked(redis: RespConnection, commands: list[Command]) -> None:
@@ -93,8 +94,9 @@ class Data:
         def stream(key: str) -> Iterable[Command]:
             yield from (("XADD", key, f"{at}-0", "job", name) for at, name in enumerate(self._members, 1))
             yield "XGROUP", "CREATE", key, "group", 0
-            for _ in range(0, self.size, ITEMS_PER_COMMAND):
-                yield "XREADGROUP", "GROUP", "group", "worker", "COUNT", ITEMS_PER_COMMAND, "STREAMS", key, ">"
+            for first in range(0, self.size, ITEMS_PER_COMMAND):
+                consumer = f"reader{first // PENDING_PER_CONSUMER}"
+                yield "XREADGROUP", "GROUP", "group", consumer, "COUNT", ITEMS_PER_COMMAND, "STREAMS", key, ">"
 
         places = ((*place, name) for place, name in zip(self._places, self._members, strict=True))
         return {
