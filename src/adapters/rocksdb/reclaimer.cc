@@ -1,6 +1,7 @@
 #include "adapters/rocksdb/reclaimer.h"
 
 #include <pthread.h>
+#include <rocksdb/convenience.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -166,14 +167,18 @@ void Reclaimer::begin_eviction() {
 void Reclaimer::evict_tombstones() {
   const MonotonicTime begun = time_.now();
   stop_counting();
-  if (const std::optional<std::uint64_t> median_ms = median_tombstone_ms(engine_, is_cancelled_)) {
-    engine_.tombstone_filter.evict_before(*median_ms + 1);
-    compact(tombstones_at);
-    engine_.tombstone_filter.evict_before(0);
-    evicted_before_ms_ = *median_ms + 1;
-  } else {
-    compact(tombstones_at);  // The tables have only markers of deleted entries.
+  // Without a median, the tables have only markers of deleted entries.
+  const std::optional<std::uint64_t> median_ms = median_tombstone_ms(engine_, is_cancelled_);
+  std::uint64_t before_ms = median_ms ? *median_ms + 1 : 0;
+  engine_.tombstone_filter.evict_before(before_ms);
+  const bool has_compacted = compact(tombstones_at);
+  engine_.tombstone_filter.evict_before(0);
+  // Deletes can outrun this until no compaction fits any more. Dropping whole tables needs no room.
+  if (!has_compacted && !is_cancelled_ && disk_.is_full()) {
+    rocksdb::DeleteFilesInRange(engine_.db, engine_.families[tombstones_at], nullptr, nullptr).PermitUncheckedError();
+    before_ms = time_.wall_ms();
   }
+  if (before_ms != 0) evicted_before_ms_ = before_ms;
   // It works half of the time, in case the compaction never finds room.
   const MonotonicTime now = time_.now();
   evicts_again_at_ = now + std::max<MonotonicClock::duration>(now - begun, short_compaction_pause);
@@ -304,14 +309,14 @@ void Reclaimer::begin_in_background(std::function<void()> work) {
 
 // One step of CompactRange can take in all tables between two distant keys. So it may need room for a copy of the family,
 // unless there is only one level. But it begins with the newest deletes, so it can fit where RocksDB's own choice does not.
-void Reclaimer::compact(FamilyIndex family) {
+bool Reclaimer::compact(FamilyIndex family) {
   rocksdb::ColumnFamilyHandle* const handle = engine_.families[family];
-  if (!engine_.write_back->spill(record_parts).ok() || !engine_.flush({family}).ok()) return;
-  if (!disk_.has_spare(table_bytes(engine_, family)) && !push_tables_down(family)) return;
+  if (!engine_.write_back->spill(record_parts).ok() || !engine_.flush({family}).ok()) return false;
+  if (!disk_.has_spare(table_bytes(engine_, family)) && !push_tables_down(family)) return false;
   rocksdb::CompactRangeOptions options;
   options.exclusive_manual_compaction = false;
   options.canceled = &is_cancelled_;
-  engine_.db->CompactRange(options, handle, nullptr, nullptr).PermitUncheckedError();
+  return engine_.db->CompactRange(options, handle, nullptr, nullptr).ok();
 }
 
 // RocksDB compacts suggested tables one at a time, each into the next level. Returns true when only one level is

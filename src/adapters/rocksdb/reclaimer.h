@@ -56,7 +56,7 @@ class Reclaimer {
 
   // These run on its thread.
   void evict_tombstones();
-  void compact(FamilyIndex family);
+  bool compact(FamilyIndex family);  // Returns false if it has not finished.
   void compact_range(const KeyRange& range);
   bool push_tables_down(FamilyIndex family);
 

@@ -10,6 +10,7 @@ namespace {
 constexpr std::size_t small_database_pages_max = 10;
 constexpr std::uint64_t small_database_bytes_max = std::uint64_t{32} << 20;
 constexpr std::size_t census_page_bytes_max = std::size_t{1} << 20;
+constexpr int ledger_calls_max = 8;  // A ledger counts about as much in these.
 // After this time, a refresh reads only one page of each further database.
 constexpr std::chrono::milliseconds refresh_time_max{500};
 // Libraries send a plain INFO when they connect, and some give up after a few seconds.
@@ -43,9 +44,9 @@ bool KeyCensus::Walk::is_large() const noexcept {
   return value_bytes > small_database_bytes_max;
 }
 
-Task<void> KeyCensus::ask_ledger(std::chrono::milliseconds time, Deadline deadline) {
-  const MonotonicTime begun = time_.now();
-  for (bool is_partial = true; is_partial && time_.now() < begun + time;) {
+Task<void> KeyCensus::ask_ledger(Deadline deadline) {
+  bool is_partial = true;
+  for (int calls = 0; is_partial && calls < ledger_calls_max; ++calls) {
     const MonotonicTime asked = time_.now();
     const Result<KeyCounts> counts = co_await ledger_->count_keys(deadline);
     const MutexLock lock(mutex_);
@@ -135,7 +136,7 @@ Task<void> KeyCensus::refresh(Deadline deadline) {
   const MonotonicTime begun = time_.now();
   note_refresh(std::nullopt, MonotonicTime::max());
   if (ledger_ != nullptr) {
-    co_await ask_ledger(refresh_time_max, deadline);
+    co_await ask_ledger(deadline);
   } else {
     co_await count_small_databases(deadline);
   }
@@ -258,7 +259,7 @@ bool KeyCensus::has_walks() const noexcept {
 // The databases take turns page by page, so a huge one does not hold up the others.
 Task<void> KeyCensus::take_turn() {
   const MonotonicTime begun = time_.now();
-  if (ledger_ != nullptr) co_await ask_ledger(census_step_time, Deadline::after(begun, census_page_timeout));
+  if (ledger_ != nullptr) co_await ask_ledger(Deadline::after(begun, census_page_timeout));
   while (has_walks() && time_.now() < begun + census_step_time) {
     std::optional<Walk>& walk = walks_[next_walk_++ % walks_.size()];
     if (!walk) continue;

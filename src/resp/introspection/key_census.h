@@ -83,8 +83,8 @@ class KeyCensus {
     OneShot<bool>* released;
   };
 
-  // Asks until its counts are complete, or until the time is over.
-  Task<void> ask_ledger(std::chrono::milliseconds time, Deadline deadline);
+  // Asks a few times, until its counts are complete.
+  Task<void> ask_ledger(Deadline deadline);
   Task<bool> count_page(Walk& walk, Deadline deadline);
   // It may name databases that are empty.
   Task<std::optional<std::array<bool, redis_databases>>> find_used_databases(Deadline deadline);

@@ -193,11 +193,15 @@ Task<std::optional<std::uint64_t>> count_in_ledger(Session& session) {
   KeyLedger* const ledger = session.services.introspection->options.ledger;
   const ApiKey* const api_key = session.identity.api_key();
   if (ledger == nullptr || (api_key != nullptr && !api_key->allows(Right::read, ""))) co_return std::nullopt;
+  std::uint64_t counted_bytes = 0;
   for (const MonotonicTime begun = MonotonicClock::now(); !is_abandoned(session, begun);) {
     const Result<KeyCounts> counts = co_await call_store(session, [&](Deadline at) { return ledger->count_keys(at); });
     if (!counts || counts->state == KeyCounts::State::too_high) break;
-    if (counts->state == KeyCounts::State::partial) continue;
-    co_return counts->databases[static_cast<std::size_t>(session.database)].keys;
+    if (counts->state == KeyCounts::State::exact) {
+      co_return counts->databases[static_cast<std::size_t>(session.database)].keys;
+    }
+    // The ledger begins again after each failed write, so on a failing disk it may never end.
+    if (std::exchange(counted_bytes, counts->bytes) > counts->bytes) break;
   }
   co_return std::nullopt;
 }

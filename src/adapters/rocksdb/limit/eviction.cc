@@ -9,7 +9,6 @@
 namespace armazem::rocks {
 namespace {
 
-constexpr std::chrono::milliseconds eviction_slice_time{5};
 constexpr std::chrono::seconds eviction_wait_max{1};  // A batch waits at most this long.
 constexpr std::chrono::seconds pause_after_failed_eviction{10};
 
@@ -108,8 +107,7 @@ Result<void> Eviction::evict_slice() {
     evicted += record.live_at(now_ms) ? 1U : 0U;
     return total.bytes > limit_.bytes_max;
   };
-  const Result<std::optional<std::string>> rest =
-      walk_slice(committer_, client_keys_from(hand_), eviction_slice_time, visit);
+  const Result<std::optional<std::string>> rest = walk_slice(committer_, client_keys_from(hand_), visit);
   if (!rest) return fail(rest.error());
   const DiskSpace& disk = committer_.space().disk();
   if (!disk.has_room_for(copies_on_disk * committer_.batch().operations.bytes())) return fail(disk.full_error());

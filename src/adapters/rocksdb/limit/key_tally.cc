@@ -9,7 +9,6 @@
 namespace armazem::rocks {
 namespace {
 
-constexpr std::chrono::milliseconds tally_slice_time{2};
 // A read by key costs about as much as counting this many keys.
 constexpr std::uint64_t counted_keys_per_read = 8;
 constexpr std::uint64_t extra_reads_min = 10'000;
@@ -102,8 +101,7 @@ Result<void> KeyTally::count_slice() {
     for (const std::size_t index : {index_of(key), of_all}) exchange_in(counts_[index], {}, one);
     return true;
   };
-  const Result<std::optional<std::string>> rest =
-      walk_slice(committer_, client_keys_from(covered_until_), tally_slice_time, count);
+  const Result<std::optional<std::string>> rest = walk_slice(committer_, client_keys_from(covered_until_), count);
   if (!rest) {
     counts_ = counts_before;
     return fail(rest.error());

@@ -16,7 +16,6 @@ constexpr std::uint64_t expendable_bytes_min = std::uint64_t{1} << 20;
 constexpr std::uint64_t expendable_after_ms = 60'000;
 constexpr std::chrono::seconds pause_between_rounds{5};
 constexpr std::chrono::hours round_warning_interval{1};
-constexpr std::chrono::milliseconds expendables_slice_time{10};
 
 KeyRange range_of_kind(std::string_view kind) {
   KeyRange range{Key::internal(kind).text(), Key::internal(kind).text()};
@@ -70,7 +69,7 @@ Result<std::optional<std::string>> Expendables::evict_slice(const KeyRange& rang
     freed_bytes += key.size() + stored.value.size();
     return true;
   };
-  Result<std::optional<std::string>> rest = walk_slice(committer_, range, expendables_slice_time, remove_if_old);
+  Result<std::optional<std::string>> rest = walk_slice(committer_, range, remove_if_old);
   if (!rest) return rest;
   if (auto committed = stager_.commit_clean_up(freed_bytes); !committed) return fail(std::move(committed.error()));
   return rest;

@@ -7,14 +7,15 @@
 namespace armazem::rocks {
 namespace {
 
+// Writes wait for a slice, which takes a few milliseconds with these limits.
+constexpr std::size_t slice_records_max = 4'096;
+constexpr std::size_t slice_bytes_max = std::size_t{4} << 20;
 constexpr std::uint64_t passed_deletions_max = 50'000;
-constexpr std::size_t slice_bytes_max = std::size_t{8} << 20;
-constexpr std::size_t slice_records_per_clock_reading = 64;
 
 }  // namespace
 
 Result<std::optional<std::string>> walk_slice(Committer& committer, const KeyRange& range,
-                                              std::chrono::milliseconds time, const VisitRecord& visit) {
+                                              const VisitRecord& visit) {
   const rocksdb::Slice end(range.end);
   rocksdb::ReadOptions read;
   read.fill_cache = false;
@@ -23,7 +24,6 @@ Result<std::optional<std::string>> walk_slice(Committer& committer, const KeyRan
   const FixedMoment moment = committer.fix(TablePart::keys);
   const std::unique_ptr<rocksdb::Iterator> at = moment.iterate(records_at, read);
   at->Seek(range.first);
-  const MonotonicTime until = MonotonicClock::now() + time;
   std::size_t records = 0;
   std::size_t bytes = 0;
   for (bool goes_on = true; goes_on && at->Valid(); at->Next()) {
@@ -31,8 +31,7 @@ Result<std::optional<std::string>> walk_slice(Committer& committer, const KeyRan
       goes_on = visit(at->key().ToStringView(), *stored);
     }
     bytes += at->value().size();
-    const bool is_late = ++records % slice_records_per_clock_reading == 0 && MonotonicClock::now() >= until;
-    goes_on = goes_on && !is_late && bytes < slice_bytes_max;
+    goes_on = goes_on && ++records < slice_records_max && bytes < slice_bytes_max;
   }
   std::optional<std::string> rest;
   if (at->Valid()) rest = at->key().ToString();

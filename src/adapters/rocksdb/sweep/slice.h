@@ -3,7 +3,6 @@
 // Thread rule: the store's strand.
 #pragma once
 
-#include <chrono>
 #include <functional>
 #include <optional>
 #include <string>
@@ -20,9 +19,9 @@ namespace armazem::rocks {
 // It returns false if the slice should end after this record.
 using VisitRecord = std::function<bool(std::string_view key, const StoredRecord& stored)>;
 
-// Visits the first records of the range for about that time, as all committed batches have left them. It skips a record that
-// is not well formed. Returns the key at which to go on, or nullopt at the end of the range.
+// Visits the first records of the range, as all committed batches have left them. It skips a record that is not well
+// formed. Returns the key at which to go on, or nullopt at the end of the range.
 [[nodiscard]] Result<std::optional<std::string>> walk_slice(Committer& committer, const KeyRange& range,
-                                                            std::chrono::milliseconds time, const VisitRecord& visit);
+                                                            const VisitRecord& visit);
 
 }  // namespace armazem::rocks
