@@ -41,6 +41,8 @@ void Call::note_effects(const Command& command) const noexcept {
   } else if ((command.keys.of_first & needs::removal) != 0) {
     effects->deletes_keys = true;
   } else if (!command.runs_script()) {
+    const bool is_first = !effects->removes_members && !effects->deletes_keys && !effects->writes_more;
+    if (is_first && !command.has(flags::follows_up)) effects->begins_by_adding = true;
     effects->writes_more = true;
   }
 }

@@ -44,6 +44,7 @@ struct UnitEffects {
   bool removes_members = false;
   bool deletes_keys = false;
   bool writes_more = false;
+  bool begins_by_adding = false;  // Its first write neither removes anything nor has flags::follows_up.
 };
 
 class Call {

@@ -96,6 +96,8 @@ inline constexpr Flags pops = 1 << 16;
 inline constexpr Flags trims = 1 << 17;
 // It removes, moves or claims members in another way.
 inline constexpr Flags removes = 1 << 18;
+// It acknowledges or takes over pending entries of a stream, which a worker may do also at `maxmemory`.
+inline constexpr Flags follows_up = 1 << 19;
 }  // namespace flags
 
 // An arity counts the arguments with the command's name. A negative one means at least that many.

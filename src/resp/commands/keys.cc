@@ -99,7 +99,7 @@ void object_refcount(Call& call) { call.entry().live ? call.reply.integer(1) : c
 void object_access(Call& call) {
   if (!call.entry().live) return call.reply.null();
   constexpr std::string_view error =
-      "ERR Armazem does not record reads, so a key has no idle time and no access frequency";
+      "ERR Armazem keeps no idle time and no access frequency for a key";
   // By default, Redis has no frequency either.
   is_word(call.arguments[1], "freq") ? call.reply.error(error) : call.decline(error);
 }

@@ -303,9 +303,13 @@ void xautoclaim(Call& call) {
 }
 
 constexpr auto pending_entry_rows = std::to_array<Command>({
-    {"xack", -4, one_key(needs::edit), xack},
-    {"xautoclaim", -6, one_key(needs::update), xautoclaim},
-    {"xclaim", -6, one_key(needs::update), xclaim},
+    {.name = "xack", .arity = -4, .keys = one_key(needs::edit), .on_data = xack, .flags = flags::follows_up},
+    {.name = "xautoclaim",
+     .arity = -6,
+     .keys = one_key(needs::update),
+     .on_data = xautoclaim,
+     .flags = flags::follows_up},
+    {.name = "xclaim", .arity = -6, .keys = one_key(needs::update), .on_data = xclaim, .flags = flags::follows_up},
     {"xpending", -3, one_key(needs::read), xpending},
 });
 

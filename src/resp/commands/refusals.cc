@@ -49,7 +49,7 @@ constexpr auto refusal_rules = std::to_array<RefusalRule>({
     {"-ERR This Redis command is not allowed from script", "in_script", "send it outside the script"},
     {"-ERR Write commands are not allowed from", "read_only", "use EVAL or EVALSHA, without the flag no-writes"},
     {"-ERR This instance has cluster support disabled", "probe", ""},
-    {"-ERR Armazem does not record reads", "unsupported", "reads are not recorded; let unused keys expire instead"},
+    {"-ERR Armazem keeps no idle time", "unsupported", "let unused keys expire, or evict them with --maxmemory"},
     {"-ERR DB index is out of range", "unsupported", "use the databases 0 to 255"},
     {"-NOPROTO", "unsupported", "use version 2 or 3 of the protocol"},
     {"-NOPERM", "permission", "use an API key that has the permission and the prefix"},

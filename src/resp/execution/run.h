@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "ports/limit_claim.h"
 #include "ports/overwrites.h"
 #include "resp/commands/blocking.h"
 #include "resp/commands/call.h"
@@ -50,7 +51,7 @@ struct Step {
   bool tracks_reads = false;  // Its client may cache the answer.
 };
 
-class Run final : public OverwritingTransaction {
+class Run final : public OverwritingTransaction, public LimitClaim {
  public:
   Run() noexcept { memory = &meter; }
 

@@ -106,10 +106,28 @@ def test_keys_without_an_expiry_stay_and_then_refuse_additions(start_server: Sta
     assert is_error(refused, OOM) and others == [1, "OK"]
 
 
+def test_workers_go_on_at_the_limit(start_server: Start, connect_redis: Connect) -> None:
+    """Each of their commands makes the data grow."""
+    redis, longer = connect_redis(start_server(*limited("volatile-lru"))), "a-longer-name" * 10
+    redis.pipeline([("XGROUP", "CREATE", "s", "g", 0, "MKSTREAM"), ("RPUSH", "l", 1, 2, 3), ("SADD", "set", 1, 2)])
+    for value in VALUE, "v":
+        while not is_error(redis("XADD", "s", "*", "job", value), OOM):
+            pass
+    pop_and_note = "local job = redis.call('RPOP', 'l') redis.call('HSET', 'active', job, ARGV[1]) return job"
+    assert len(redis("XREADGROUP", "GROUP", "g", "worker", "COUNT", 50, "BLOCK", 1000, "STREAMS", "s", ">")[0][1]) == 50
+    assert len(redis("XAUTOCLAIM", "s", "g", longer, 0, 0)[1]) == 50
+    assert redis("BLMOVE", "l", longer, "LEFT", "LEFT", 1) == b"1"
+    assert redis("SMOVE", "set", "other" + longer, 1) == 1
+    assert redis("EVAL", pop_and_note, 0, VALUE) == b"3"
+    popped, refused = redis.pipeline([("RPOP", "l"), ("SET", "new", VALUE)])
+    assert popped == b"2" and is_error(refused, OOM)
+
+
 def test_a_value_above_the_limit_is_refused_and_evicts_nothing(start_server: Start, connect_redis: Connect) -> None:
     redis = connect_redis(start_server(*limited("allkeys-lru")))
     write(redis, named("k", 500))
     assert_error(redis("SET", "k00000", "v" * LIMIT), OOM)
+    assert_error(redis.pipeline([("MULTI",), ("DEL", "k00000"), ("SET", "k", "v" * 2 * LIMIT), ("EXEC",)])[-1], OOM)
     assert (redis("DBSIZE"), redis("GET", "k00000")) == (500, VALUE.encode())
     assert info(redis, "stats")["evicted_keys"] == "0"
 

@@ -65,6 +65,7 @@ def test_reads_and_writes_find_hidden_keys_gone(filled, connect_redis, make_clie
     fill(redis, ["number", "read", "set", "web"])
     redis.pipeline([("RPUSH", name, *range(20_000)) for name in ("list", "untouched")])
     watching("WATCH", "read")
+    assert redis("DBSIZE") == len(FILLERS) + 6  # A first count would take turns with the slow deletion.
     with while_hidden(filled, redis):
         assert redis.pipeline([("GET", "read"), ("LLEN", "list"), ("DBSIZE",), ("RANDOMKEY",)]) == [NULL, 0, 0, NULL]
         assert http.get("read").status == 404

@@ -157,5 +157,5 @@ def test_object_names_the_stored_form(redis: RespConnection) -> None:
     assert encodings == [b"raw", b"flat", b"paged", NULL]
     assert [redis("OBJECT", "REFCOUNT", name) for name in ("large", "absent")] == [1, NULL]
     for subcommand in ("IDLETIME", "FREQ"):
-        assert_error(redis("OBJECT", subcommand, "string"), "ERR Armazem does not record reads")
+        assert_error(redis("OBJECT", subcommand, "string"), "ERR Armazem keeps no idle time")
         assert redis("OBJECT", subcommand, "absent") == NULL

@@ -30,7 +30,7 @@ EVERYWHERE = [
     ("GET", "get", "syntax", "Redis 7.2"),
     ("XREAD NEW STREAMS k 0", "xread", "syntax", "Redis 7.2"),
     (f"SCAN {SECRET}", "scan", "cursor", "unchanged"),
-    ("OBJECT IDLETIME of-http", "object|idletime", "unsupported", "not recorded"),
+    ("OBJECT IDLETIME of-http", "object|idletime", "unsupported", "let unused keys expire"),
 ]
 ONLY = {
     "alone": [

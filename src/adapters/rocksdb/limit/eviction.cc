@@ -1,6 +1,7 @@
 #include "adapters/rocksdb/limit/eviction.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "adapters/rocksdb/sweep/slice.h"
 #include "core/running_flushes.h"
@@ -31,10 +32,12 @@ void Eviction::set_limit(DataLimit limit) {
 
 void Eviction::prepare() {
   if (is_limit_new_.load(std::memory_order_relaxed) && is_limit_new_.exchange(false)) {
-    limit_ = limit();
+    const DataLimit before = std::exchange(limit_, limit());
     stager_.tally.is_needed = is_on();
-    order_.begin(limit_.policy);
-    hand_.clear();
+    if (!before.evicts() || before.policy != limit_.policy) {
+      order_.begin(limit_.policy);
+      hand_.clear();
+    }
     ceiling_bytes_ = std::numeric_limits<std::uint64_t>::max();
     limited_bytes_.set(0);
   }
@@ -50,8 +53,9 @@ void Eviction::prepare() {
   limited_bytes_.set(static_cast<std::int64_t>(bytes));
 }
 
-bool Eviction::has_room(const KeyCount& before, std::uint64_t largest_bytes) const noexcept {
+bool Eviction::has_room(const KeyCount& before, std::uint64_t largest_bytes, bool drains) const noexcept {
   const std::uint64_t bytes = stager_.tally.total().bytes;
+  if (drains) return bytes <= before.bytes + limit_.bytes_max;
   if (largest_bytes > limit_.bytes_max) return false;
   return bytes <= before.bytes || bytes - evictable_bytes(before) <= limit_.bytes_max;
 }
@@ -66,7 +70,9 @@ void Eviction::keep_up() {
   if (!is_on()) return;
   stager_.tally.settle();
   const MonotonicTime until = MonotonicClock::now() + eviction_wait_max;
-  while (can_evict_above(ceiling_bytes_) && MonotonicClock::now() < until && report(evict_slice())) {
+  // A round that only takes a sample frees nothing, so a batch waits for just one of its slices.
+  for (bool goes_on = true; goes_on && can_evict_above(ceiling_bytes_);) {
+    goes_on = report(evict_slice()) && order_.has_cutoff() && MonotonicClock::now() < until;
   }
 }
 

@@ -31,8 +31,8 @@ class Eviction {
   void prepare();
   [[nodiscard]] bool is_on() const noexcept { return limit_.evicts(); }
   // Returns false if no eviction could make room for the staged batch. `before` is the tally's total without that batch, and
-  // `largest_bytes` the size of the largest key with its value that has grown in it.
-  [[nodiscard]] bool has_room(const KeyCount& before, std::uint64_t largest_bytes) const noexcept;
+  // `largest_bytes` the size of the largest key with its value that has grown in it. `drains` is as in ports/limit_claim.h.
+  [[nodiscard]] bool has_room(const KeyCount& before, std::uint64_t largest_bytes, bool drains) const noexcept;
   // Call it after each batch.
   void keep_up();
   // Call it after a slice of the sweep has succeeded. Returns true if it should be called again at once.

@@ -1,9 +1,22 @@
 // How RecordWriter writes a batch for which no eviction can make room (limit/eviction.h).
+#include <algorithm>
 #include <utility>
 
 #include "adapters/rocksdb/write/record_writer.h"
+#include "ports/limit_claim.h"
 
 namespace armazem::rocks {
+
+// The hand-over only returns what a pop has taken.
+bool RecordWriter::only_drains(const StepRequest& request) {
+  const Batch& batch = request.batch;
+  return std::ranges::all_of(request.items, [&batch](std::uint32_t item) {
+    if (item < batch.mutations.size()) return false;
+    const Transaction& transaction = *batch.transactions[item - batch.mutations.size()];
+    const auto* const claim = dynamic_cast<const LimitClaim*>(&transaction);
+    return claim != nullptr ? claim->drains : transaction.reserve.sender == ReserveClaim::Sender::hand_over;
+  });
+}
 
 // Nobody knows whose bytes are too many, so each item gets a step of its own. Those that are refused need no sync.
 Result<BatchResult> RecordWriter::write_singly(const Batch& batch, ApplyGuard guard, Deadline deadline) {

@@ -148,7 +148,7 @@ Result<RecordWriter::StepEnd> RecordWriter::write_step(const StepRequest& reques
   if (stager_.uses_reserve && !step.has_transactions()) reserve_pass_->judge_deletes(request.items, step.workspace());
   if (stager_.uses_reserve && reserve_pass_->is_dropped()) return StepEnd::lacks_room;
   // A full disk has rules of its own for what may be added.
-  if (!stage_changes(step.workspace(), now_ms) && !stager_.uses_reserve) return StepEnd::exceeds_limit;
+  if (!stage_changes(request, step.workspace(), now_ms) && !stager_.uses_reserve) return StepEnd::exceeds_limit;
   if (!stager_.uses_reserve) stage_overwrites(request, result, now_ms);
   if (!claim_room()) return StepEnd::lacks_room;
   stager_.charge_sweep();
@@ -162,7 +162,7 @@ Result<RecordWriter::StepEnd> RecordWriter::write_step(const StepRequest& reques
   return StepEnd::written;
 }
 
-bool RecordWriter::stage_changes(Workspace& workspace, std::uint64_t now_ms) {
+bool RecordWriter::stage_changes(const StepRequest& request, Workspace& workspace, std::uint64_t now_ms) {
   const KeyCount total_before = stager_.tally.total();
   const std::span<const RemovedRange> removed = workspace.removed_ranges();
   if (!removed.empty()) {
@@ -181,12 +181,12 @@ bool RecordWriter::stage_changes(Workspace& workspace, std::uint64_t now_ms) {
     if (std::ranges::any_of(removed, flushes_it)) before.weight = {};
     stager_.stage_slot(slot, before, now_ms);
     spare_values_.forget(slot);
-    if (!eviction_.is_on() || !stager_.tally.covers(key)) return;
+    if (!eviction_.is_on() || Key::is_internal(key)) return;
     const std::uint64_t bytes = weight_of(key, *slot.record, slot.bytes()).bytes;
     if (bytes > before.weight.bytes) largest_bytes = std::max(largest_bytes, bytes);
   });
   stager_.stage_pages(workspace, now_ms);
-  return !eviction_.is_on() || eviction_.has_room(total_before, largest_bytes);
+  return !eviction_.is_on() || eviction_.has_room(total_before, largest_bytes, only_drains(request));
 }
 
 Result<void> RecordWriter::commit(const StepRequest& request, BatchResult& result) {

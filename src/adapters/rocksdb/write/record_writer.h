@@ -42,7 +42,7 @@ class RecordWriter {
   [[nodiscard]] Result<BatchResult> write_now(const Batch& batch, ApplyGuard guard, Deadline deadline);
   [[nodiscard]] Result<StepEnd> write_step(const StepRequest& request, BatchResult& result);
   // Returns false if that exceeds the limit on the data.
-  [[nodiscard]] bool stage_changes(Workspace& workspace, std::uint64_t now_ms);
+  [[nodiscard]] bool stage_changes(const StepRequest& request, Workspace& workspace, std::uint64_t now_ms);
   [[nodiscard]] Result<void> commit(const StepRequest& request, BatchResult& result);
   [[nodiscard]] Result<void> load(WriteStep& step, std::size_t bytes_max);
   // Returns the bound for the key's version, or nullopt if its record must be read.
@@ -54,7 +54,8 @@ class RecordWriter {
   [[nodiscard]] Result<void> load(WriteStep::Load one, std::size_t& room);
   void take(WriteStep::Load load, std::string_view stored, std::size_t& room);
 
-  // This is in limit_writes.cc.
+  // These are in limit_writes.cc.
+  [[nodiscard]] static bool only_drains(const StepRequest& request);
   [[nodiscard]] Result<BatchResult> write_singly(const Batch& batch, ApplyGuard guard, Deadline deadline);
 
   // These are in reserve_writes.cc.
