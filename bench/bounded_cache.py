@@ -1,7 +1,7 @@
 """Measures eviction: the hit rate beside Valkey, and a cache that is much larger than its container.
 
-    python3 bench/bounded_cache.py hits
-    python3 bench/bounded_cache.py size --limit 2048 --write 20480
+python3 bench/bounded_cache.py hits
+python3 bench/bounded_cache.py size --limit 2048 --write 20480
 """
 
 import argparse
@@ -48,7 +48,7 @@ def hit_rate(redis: RespConnection, reads: list[str]) -> float:
 
 
 def compare_hits(options: argparse.Namespace, scratch: Path) -> None:
-    """Our limit is set so that both hold the same number of keys. The reads follow Zipf's law, with the exponent 0.9."""
+    """Our limit lets both hold the same number of keys. Reads follow Zipf's law, with an exponent of 0.9."""
     weights = list(itertools.accumulate(rank**-0.9 for rank in range(1, KEYS + 1)))
     reads = [f"{rank:08}" for rank in random.Random(1).choices(range(KEYS), cum_weights=weights, k=options.reads)]
     print("| policy | keys | Armazém | Valkey |\n| --- | --- | --- | --- |")

@@ -47,7 +47,7 @@ class Draft(Deployment):
 
 
 def of_files(deployment: Deployment) -> Differences:
-    """Compares the files on disk, for each service. An unfinished step of a password change needs no stop of a server."""
+    """Compares the files on disk, for each service. An unfinished change of the passwords needs no stop."""
     change = deployment.password_change()
     files = compared_files(deployment, change)
     if change is None or change.step == change.completed:

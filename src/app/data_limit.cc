@@ -19,11 +19,13 @@ Result<void> check_stored_bytes(const Settings& settings, KeyLedger& ledger, io:
   io::run_to_end(loop, count_all_bytes(ledger, bytes));
   if (!bytes) return fail(std::move(bytes.error()).with_context("counting the data for maxmemory"));
   if (*bytes <= settings.data_limit.bytes_max) return {};
-  return fail(ErrorCode::precondition,
-              std::format("the stored keys and values take {} bytes, and maxmemory is {}, so {} would evict keys or refuse writes. "
-                          "No key was changed. Raise maxmemory, or use the policy noeviction. To go on, start once with {}",
-                          *bytes, settings.data_limit.bytes_max, settings.data_limit.policy.name,
-                          settings.as_redis ? "the variable ARMAZEM_EVICT_EXISTING=true" : "--evict-existing"));
+  return fail(
+      ErrorCode::precondition,
+      std::format(
+          "the stored keys and values take {} bytes, and maxmemory is {}, so {} would evict keys or refuse writes. "
+          "No key was changed. Raise maxmemory, or use the policy noeviction. To go on, start once with {}",
+          *bytes, settings.data_limit.bytes_max, settings.data_limit.policy.name,
+          settings.as_redis ? "the variable ARMAZEM_EVICT_EXISTING=true" : "--evict-existing"));
 }
 
 }  // namespace

@@ -9,7 +9,9 @@ from support.resp_checks import REDIS_PORT, Start
 
 @pytest.fixture
 def bounded(start_server: Start) -> Endpoint:
-    return Endpoint(*start_server(*REDIS_PORT, "--maxmemory", "1MiB", "--maxmemory-policy", "allkeys-lru").redis_address)
+    return Endpoint(
+        *start_server(*REDIS_PORT, "--maxmemory", "1MiB", "--maxmemory-policy", "allkeys-lru").redis_address
+    )
 
 
 def test_django(bounded: Endpoint) -> None:

@@ -31,18 +31,23 @@ void Call::execute(const Command& command, void (*function)(Call&)) noexcept {
 }
 
 void Call::note_effects(const Command& command) const noexcept {
-  if (command.has(flags::pops | flags::trims | flags::removes)) {
+  const auto is_changed = [this](std::size_t key) { return view.is_uncommitted(key); };
+  const bool removes_members = command.has(flags::pops | flags::trims | flags::removes);
+  const bool deletes_keys = (command.keys.of_first & needs::removal) != 0;
+  // In a script, Redis also counts a write that finds nothing to do.
+  if (!effects->begins_by_adding.has_value() && !command.runs_script() &&
+      (script != nullptr || std::ranges::any_of(keys_, is_changed))) {
+    effects->begins_by_adding = !removes_members && !deletes_keys && !command.has(flags::follows_up);
+  }
+  if (removes_members) {
     effects->removes_members = true;
-    const auto is_changed = [this](std::size_t key) { return view.is_uncommitted(key); };
     if (std::ranges::none_of(keys_, is_changed)) return;
     effects->has_removed = true;
     if (!command.has(flags::pops | flags::trims)) return;
     (command.has(flags::pops) || script != nullptr ? effects->has_popped : effects->has_trimmed) = true;
-  } else if ((command.keys.of_first & needs::removal) != 0) {
+  } else if (deletes_keys) {
     effects->deletes_keys = true;
   } else if (!command.runs_script()) {
-    const bool is_first = !effects->removes_members && !effects->deletes_keys && !effects->writes_more;
-    if (is_first && !command.has(flags::follows_up)) effects->begins_by_adding = true;
     effects->writes_more = true;
   }
 }

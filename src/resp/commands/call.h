@@ -44,7 +44,8 @@ struct UnitEffects {
   bool removes_members = false;
   bool deletes_keys = false;
   bool writes_more = false;
-  bool begins_by_adding = false;  // Its first write neither removes anything nor has flags::follows_up.
+  // Its first write sets it: to true, unless that removes something or has flags::follows_up.
+  std::optional<bool> begins_by_adding;
 };
 
 class Call {

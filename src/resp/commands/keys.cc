@@ -98,8 +98,7 @@ void object_refcount(Call& call) { call.entry().live ? call.reply.integer(1) : c
 // The time since the last write would not do: tools delete keys that seem idle.
 void object_access(Call& call) {
   if (!call.entry().live) return call.reply.null();
-  constexpr std::string_view error =
-      "ERR Armazem keeps no idle time and no access frequency for a key";
+  constexpr std::string_view error = "ERR Armazem keeps no idle time and no access frequency for a key";
   // By default, Redis has no frequency either.
   is_word(call.arguments[1], "freq") ? call.reply.error(error) : call.decline(error);
 }

@@ -139,7 +139,7 @@ void Run::end_unit(TransactionView& view, Step& step, std::size_t answer_start, 
     return view.roll_back();
   }
   view.commit();
-  drains = drains && !effects_.begins_by_adding;
+  drains = drains && !effects_.begins_by_adding.value_or(false);
   if (key_log) key_log->note_commit(view);
   const std::string_view answer = std::string_view(answers).substr(answer_start);
   // A capped list is trimmed beside a push, and hands out nothing.

@@ -123,8 +123,9 @@ std::optional<SettingValues> parse_config_set(Session& session, Arguments pairs,
     return refuse(failed_setting_error("appendfsync", "the server runs with --sync 1s; start it without that"));
   }
   if (session.services.introspection->options.ledger == nullptr && with_changes({}, changed) != DataLimit()) {
-    return refuse("ERR CONFIG SET is not supported for this value of 'maxmemory' or 'maxmemory-policy': only one server "
-                  "with the embedded store evicts");
+    return refuse(
+        "ERR CONFIG SET is not supported for this value of 'maxmemory' or 'maxmemory-policy': only one server "
+        "with the embedded store evicts");
   }
   // Redis would write its log now, and later load that. Here it would stay old or missing.
   const bool wants_log = changed.contains("appendonly") && changed.at("appendonly") == "yes";

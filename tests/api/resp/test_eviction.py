@@ -98,6 +98,7 @@ def test_keys_without_an_expiry_stay_and_then_refuse_additions(start_server: Sta
 
     assert_error(redis("SET", "new", VALUE, "EX", 3600), OOM)
     assert_error(redis.pipeline([("MULTI",), ("SET", "a", 1), ("RPUSH", "list", VALUE), ("EXEC",)])[-1], OOM)
+    assert_error(redis.pipeline([("MULTI",), ("DEL", "new"), ("HSET", "new", "f", VALUE), ("EXEC",)])[-1], OOM)
     assert_error(redis("EVAL", "redis.call('SET', 'a', 1) redis.call('SET', 'b', ARGV[1])", 0, VALUE), OOM)
     with contextlib.closing(Client(server.address)) as client:
         assert client.put("new", VALUE.encode()).status == 503

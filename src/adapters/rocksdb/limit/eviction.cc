@@ -69,6 +69,8 @@ bool Eviction::can_evict_above(std::uint64_t bytes) const noexcept {
 void Eviction::keep_up() {
   if (!is_on()) return;
   stager_.tally.settle();
+  const KeyCount& total = stager_.tally.total();
+  if (total.bytes - evictable_bytes(total) > ceiling_bytes_) return;  // No wait could bring the data below it.
   const MonotonicTime until = MonotonicClock::now() + eviction_wait_max;
   // A round that only takes a sample frees nothing, so a batch waits for just one of its slices.
   for (bool goes_on = true; goes_on && can_evict_above(ceiling_bytes_);) {
@@ -124,7 +126,8 @@ Result<void> Eviction::evict_slice() {
   hand_ = rest->value_or("");
   if (*rest) return {};
   const std::uint64_t excess = total.bytes - std::min(total.bytes, limit_.bytes_max);
-  order_.end_round(static_cast<double>(excess) / static_cast<double>(std::max(evictable_bytes(total), std::uint64_t{1})));
+  order_.end_round(static_cast<double>(excess) /
+                   static_cast<double>(std::max(evictable_bytes(total), std::uint64_t{1})));
   return {};
 }
 

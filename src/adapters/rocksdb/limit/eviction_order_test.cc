@@ -20,10 +20,13 @@ constexpr std::size_t simulated_reads = 300'000;
 // Popular keys are neighbours by name, which is the hardest case for a hand.
 std::vector<std::string> skewed_reads() {
   std::vector<double> weights;
-  for (std::size_t rank = 1; rank <= simulated_keys; ++rank) weights.push_back(std::pow(static_cast<double>(rank), -0.9));
+  weights.reserve(simulated_keys);
+  for (std::size_t rank = 1; rank <= simulated_keys; ++rank)
+    weights.push_back(std::pow(static_cast<double>(rank), -0.9));
   std::discrete_distribution<std::size_t> draw(weights.begin(), weights.end());
   std::mt19937_64 random(7);  // NOLINT(cert-msc32-c,cert-msc51-cpp,bugprone-random-generator-seed): It is a test.
   std::vector<std::string> reads;
+  reads.reserve(simulated_reads);
   for (std::size_t i = 0; i < simulated_reads; ++i) reads.push_back(std::format("{:06}", draw(random)));
   return reads;
 }

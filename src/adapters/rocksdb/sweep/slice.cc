@@ -14,8 +14,7 @@ constexpr std::uint64_t passed_deletions_max = 50'000;
 
 }  // namespace
 
-Result<std::optional<std::string>> walk_slice(Committer& committer, const KeyRange& range,
-                                              const VisitRecord& visit) {
+Result<std::optional<std::string>> walk_slice(Committer& committer, const KeyRange& range, const VisitRecord& visit) {
   const rocksdb::Slice end(range.end);
   rocksdb::ReadOptions read;
   read.fill_cache = false;
