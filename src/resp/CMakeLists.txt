@@ -58,6 +58,7 @@ armazem_layer(resp
     flushes/paged_flush.cc
     introspection/introspection.cc
     introspection/key_census.cc
+    introspection/ledger_calls.cc
     introspection/monitors.cc
     introspection/shown_commands.cc
     metrics.cc

@@ -11,6 +11,7 @@ constexpr std::size_t small_database_pages_max = 10;
 constexpr std::uint64_t small_database_bytes_max = std::uint64_t{32} << 20;
 constexpr std::size_t census_page_bytes_max = std::size_t{1} << 20;
 constexpr int ledger_calls_max = 8;  // A ledger counts about as much in these.
+constexpr std::chrono::seconds ledger_patience{5};  // INFO then has the last counts.
 // After this time, a refresh reads only one page of each further database.
 constexpr std::chrono::milliseconds refresh_time_max{500};
 // Libraries send a plain INFO when they connect, and some give up after a few seconds.
@@ -44,11 +45,11 @@ bool KeyCensus::Walk::is_large() const noexcept {
   return value_bytes > small_database_bytes_max;
 }
 
-Task<void> KeyCensus::ask_ledger(Deadline deadline) {
+Task<void> KeyCensus::ask_ledger() {
   bool is_partial = true;
   for (int calls = 0; is_partial && calls < ledger_calls_max; ++calls) {
     const MonotonicTime asked = time_.now();
-    const Result<KeyCounts> counts = co_await ledger_->count_keys(deadline);
+    const Result<KeyCounts> counts = co_await ledger_calls.count_keys(*ledger_, ledger_patience);
     const MutexLock lock(mutex_);
     is_partial = is_ledger_counting_ = counts && counts->state == KeyCounts::State::partial;
     for (std::size_t i = 0; counts && i < databases_.size(); ++i) {
@@ -136,7 +137,7 @@ Task<void> KeyCensus::refresh(Deadline deadline) {
   const MonotonicTime begun = time_.now();
   note_refresh(std::nullopt, MonotonicTime::max());
   if (ledger_ != nullptr) {
-    co_await ask_ledger(deadline);
+    co_await ask_ledger();
   } else {
     co_await count_small_databases(deadline);
   }
@@ -259,7 +260,7 @@ bool KeyCensus::has_walks() const noexcept {
 // The databases take turns page by page, so a huge one does not hold up the others.
 Task<void> KeyCensus::take_turn() {
   const MonotonicTime begun = time_.now();
-  if (ledger_ != nullptr) co_await ask_ledger(Deadline::after(begun, census_page_timeout));
+  if (ledger_ != nullptr) co_await ask_ledger();
   while (has_walks() && time_.now() < begun + census_step_time) {
     std::optional<Walk>& walk = walks_[next_walk_++ % walks_.size()];
     if (!walk) continue;

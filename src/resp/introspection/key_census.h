@@ -20,7 +20,7 @@
 #include "async/scope.h"
 #include "core/mutex.h"
 #include "core/redis_names.h"
-#include "ports/key_ledger.h"
+#include "resp/introspection/ledger_calls.h"
 #include "service/lister.h"
 
 namespace armazem::resp {
@@ -57,6 +57,8 @@ class KeyCensus {
   // Call it a few times per second.
   void tick(TaskScope& scope, MonotonicTime now);
 
+  LedgerCalls ledger_calls;
+
  private:
   // One pass through a database.
   struct Walk {
@@ -84,7 +86,7 @@ class KeyCensus {
   };
 
   // Asks a few times, until its counts are complete.
-  Task<void> ask_ledger(Deadline deadline);
+  Task<void> ask_ledger();
   Task<bool> count_page(Walk& walk, Deadline deadline);
   // It may name databases that are empty.
   Task<std::optional<std::array<bool, redis_databases>>> find_used_databases(Deadline deadline);

@@ -193,9 +193,11 @@ Task<std::optional<std::uint64_t>> count_in_ledger(Session& session) {
   KeyLedger* const ledger = session.services.introspection->options.ledger;
   const ApiKey* const api_key = session.identity.api_key();
   if (ledger == nullptr || (api_key != nullptr && !api_key->allows(Right::read, ""))) co_return std::nullopt;
+  constexpr std::chrono::milliseconds patience{100};  // A list need not wait for the writer.
+  LedgerCalls& calls = session.services.introspection->census.ledger_calls;
   std::uint64_t counted_bytes = 0;
   for (const MonotonicTime begun = MonotonicClock::now(); !is_abandoned(session, begun);) {
-    const Result<KeyCounts> counts = co_await call_store(session, [&](Deadline at) { return ledger->count_keys(at); });
+    const Result<KeyCounts> counts = co_await calls.count_keys(*ledger, patience);
     if (!counts || counts->state == KeyCounts::State::too_high) break;
     if (counts->state == KeyCounts::State::exact) {
       co_return counts->databases[static_cast<std::size_t>(session.database)].keys;
@@ -209,10 +211,7 @@ Task<std::optional<std::uint64_t>> count_in_ledger(Session& session) {
 Task<void> dbsize(Session& session, Arguments /*arguments*/, Reply& reply) {
   if (!session.identity.may_somewhere(Right::read, "dbsize")) co_return reply.error(no_permission_for_key);
   const Walk walk;
-  // A script that writes holds up the ledger, but no list.
-  if (!session.services.running_scripts->delay_writes()) {
-    if (const std::optional<std::uint64_t> count = co_await count_in_ledger(session)) co_return reply.integer(*count);
-  }
+  if (const std::optional<std::uint64_t> count = co_await count_in_ledger(session)) co_return reply.integer(*count);
   const Result<Walked> walked = co_await walk_keys(session, walk);
   if (!walked) co_return reply.error(store_error(walked.error()));
   if (!walked->is_complete) {
