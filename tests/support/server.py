@@ -1,4 +1,5 @@
 """Starts, stops, kills and restarts the server under test; knows how to fail with its log in hand."""
+import contextlib
 import json
 import os
 import re
@@ -222,6 +223,20 @@ class Server:
         os.kill(self.pid, signal.SIGKILL)
         self._end_process()
         assert_no_sanitizer_report(self.log())
+
+    @contextlib.contextmanager
+    def paused(self):
+        os.kill(self.pid, signal.SIGSTOP)
+        try:
+            os.waitid(os.P_PID, self.pid, os.WSTOPPED)  # It returns when every thread has stopped.
+            yield
+        finally:
+            os.kill(self.pid, signal.SIGCONT)
+
+    def snapshot(self, target):
+        """Copies the data directory of the running server at one moment, as the snapshot of a volume does."""
+        with self.paused():
+            return shutil.copytree(self.data, target)
 
     def restart(self):
         """A new process on the same data directory, on another free port."""

@@ -25,6 +25,8 @@ def back_up(server: Server, way: str, backup: Path) -> None:
         server.stop()
     if way.startswith("command"):
         assert run_to_exit("backup", "--data", server.data, "--to", backup)[0] == 0
+    elif server.running():
+        server.snapshot(backup)
     else:
         shutil.copytree(server.data, backup)
     if way.startswith("stopped"):

@@ -4,7 +4,6 @@ import contextlib
 import os
 import re
 import shutil
-import signal
 import subprocess
 import threading
 from collections.abc import Iterator
@@ -79,11 +78,7 @@ def test_a_refused_copy_stays_refused_when_production_crashes(directory: Archive
 
     def refused_copy() -> Path | None:
         """An idle owner adds an object each minute, which would leave the copy behind anyway."""
-        production.process.send_signal(signal.SIGSTOP)
-        try:
-            before, copy = directory.names(), shutil.copytree(production.data, directory.new_path())
-        finally:
-            production.process.send_signal(signal.SIGCONT)
+        before, copy = directory.names(), production.snapshot(directory.new_path())
         said = directory.refusal(copy, code=2)
         return copy if "another server still writes" in said and directory.names() == before else None
 
@@ -121,11 +116,7 @@ def test_rolling_deployments_end_with_one_server_that_has_all(archive: Archive) 
 
 def test_a_snapshot_of_a_running_server_steps_back(archive: Archive) -> None:
     production = production_of(archive)
-    production.process.send_signal(signal.SIGSTOP)
-    try:
-        snapshot = shutil.copytree(production.data, archive.new_path())
-    finally:
-        production.process.send_signal(signal.SIGCONT)
+    snapshot = production.snapshot(archive.new_path())
     assert "another server" in archive.refusal(snapshot, "--archive-keep", "1s", code=2)
     assert archive.names()[0] == "00000000/0001"
     archive.assert_equals(production)

@@ -1,4 +1,5 @@
 """A write is answered only after its log reached the disk: seen from outside, in the order of system calls."""
+import math
 import re
 import shutil
 import signal
@@ -55,7 +56,8 @@ class Trace:
                 begun[thread] = (index, name, rest)
             else:
                 found.append((index, index, name, rest))
-        return found
+        # The client may have its answer, and stop the trace, before strace has seen the end of the call that sent it.
+        return found + [(first, math.inf, name, text) for first, name, text in begun.values()]
 
 
 def create(client, key):
