@@ -113,7 +113,7 @@ while [ $# -gt 0 ]; do
   case $option in
     -h|--help) usage; exit 0 ;;
     --rebuild) rebuild=1; shift; continue ;;
-    --requirepass|--appendonly|--appendfsync|--save|--maxmemory|--maxmemory-policy|--bind|--dir|--unixsocket|--databases)
+    --requirepass|--appendonly|--appendfsync|--save|--bind|--dir|--unixsocket|--databases)
       [ ! -x "$binary" ] || exec "$binary" serve "$option"  # It names the equivalent.
       echo "start.sh: $option belongs to redis-server; docs/use/copy-from-redis.md has the equivalent." >&2
       exit 2 ;;

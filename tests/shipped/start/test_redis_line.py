@@ -27,7 +27,10 @@ def checkout(tmp_path: Path) -> Path:
 
 
 def typed(line: str) -> str:
-    return subprocess.run(line, shell=True, capture_output=True, text=True, timeout=60, check=True).stdout
+    environment = child_environment()
+    return subprocess.run(
+        line, shell=True, env=environment, capture_output=True, text=True, timeout=60, check=True
+    ).stdout
 
 
 @pytest.mark.parametrize("listen", ["127.0.0.1", "127.0.0.2"])
@@ -53,6 +56,11 @@ def test_redis_cli_reads_what_curl_wrote(checkout: Path, listen: str) -> None:
 
 def test_a_flag_of_redis_names_our_equivalent(checkout: Path) -> None:
     assert "--redis-password-file" in typed(f"! {checkout}/start.sh --requirepass secret 2>&1")
+
+
+def test_the_flags_of_a_bounded_cache_are_ours(checkout: Path) -> None:
+    said = typed(f"! {checkout}/start.sh --port {pick_base()} --maxmemory 1GiB --maxmemory-policy oldest 2>&1")
+    assert "allkeys-lru" in said, said
 
 
 def test_a_mac_gets_the_docker_commands_of_the_readme(checkout: Path) -> None:
