@@ -18,6 +18,7 @@ namespace armazem {
 namespace {
 
 constexpr std::chrono::milliseconds sweep_interval{200};
+constexpr std::chrono::seconds noticeable_pause{1};
 constexpr std::chrono::milliseconds accept_pause{100};  // when the process is out of descriptors
 constexpr std::chrono::minutes accept_warning_interval{1};
 
@@ -153,6 +154,9 @@ class Listener::OnLoop {
       }
       if (over) grace_end_ = MonotonicTime::max();
       co_await sleep_until(now + (context_.stopping || hurries ? sweep_interval / 10 : sweep_interval));
+      // A pause of the server is no silence of its clients, so the connections first read what has arrived meanwhile.
+      context_.coarse_now = MonotonicClock::now();
+      if (context_.coarse_now > now + noticeable_pause) co_await sleep_until(context_.coarse_now + sweep_interval);
     }
     co_await scope_.join();
   }

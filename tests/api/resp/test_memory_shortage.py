@@ -121,6 +121,18 @@ def test_messages_small_http_answers_and_other_clients_pass_uploads(connect_redi
             assert http.get("small").status == 200
 
 
+@pytest.mark.slow
+def test_a_pause_of_the_server_is_no_silence_of_its_clients(connect_redis: Connect) -> None:
+    with contained_server(1024) as server:
+        redis = connect_redis(server)
+        with uploads_under_way(server, 140, 1_000_000):
+            until(lambda: waiting(server) > 0, 30, "uploads to wait")
+            with server.paused():
+                redis.send(encode("PING"))
+                assert not select.select([redis.socket], [], [], 6)[0]
+            assert redis.read() == "PONG"
+
+
 def test_a_wait_ends_when_its_client_has_gone(connect_redis: Connect) -> None:
     value = b"v" * 2 * MiB
     with contained_server(256, "--memory-budget", "102MiB") as server:  # One connection can fill that.
