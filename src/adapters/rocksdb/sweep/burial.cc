@@ -1,8 +1,8 @@
 #include "adapters/rocksdb/sweep/burial.h"
 
-#include <memory>
 #include <utility>
 
+#include "adapters/rocksdb/sweep/slice.h"
 #include "io/log.h"
 
 namespace armazem::rocks {
@@ -11,7 +11,6 @@ namespace {
 // Writes wait for a slice, which takes about ten milliseconds with these limits.
 constexpr std::size_t buried_records_max = 4'096;
 constexpr std::size_t buried_bytes_max = std::size_t{8} << 20;
-constexpr std::uint64_t skipped_deletions_max = 50'000;
 constexpr std::chrono::seconds pause_after_failed_burial{10};
 
 }  // namespace
@@ -40,7 +39,7 @@ Result<void> Burial::bury_slice() {
   if (!disk.has_room_for(copies_on_disk * committer_.batch().operations.bytes())) return fail(disk.full_error());
   stager_.charge_sweep();
   if (auto committed = stager_.commit_clean_up(burying.freed_bytes); !committed) return committed;
-  if (!burying.status.ok()) return fail(to_error(burying.status, "reading flushed records"));
+  if (!burying.walked) return fail(std::move(burying.walked.error()));
   return stager_.load_removals();
 }
 
@@ -50,31 +49,16 @@ std::optional<std::string> Burial::bury_range(const KeyRange& range, Burying& bu
     if (done.first < range.end && range.first < done.end) return range.first;
   }
   burying.ranges.push_back(range);
-  const rocksdb::Slice end(range.end);
-  rocksdb::ReadOptions read;
-  read.fill_cache = false;
-  read.iterate_upper_bound = &end;
-  read.max_skippable_internal_keys = skipped_deletions_max;
-  const FixedMoment moment = committer_.fix(TablePart::keys);
-  const std::unique_ptr<rocksdb::Iterator> at = moment.iterate(records_at, read);
-  std::string rest = range.first;
-  for (at->Seek(range.first); at->Valid(); at->Next()) {
-    rest = at->key().ToStringView();
-    if (burying.records++ >= buried_records_max || burying.read_bytes >= buried_bytes_max) return rest;
-    burying.read_bytes += at->value().size();
-    // A damaged record is skipped, so that the later ones are still handled.
-    const Result<StoredRecord> stored = decode_head(at->value().ToStringView());
-    const std::optional<Record> tombstone = stored ? stager_.removals.tombstone_for(rest, *stored) : std::nullopt;
-    if (!tombstone) continue;
-    stager_.bury(rest, *stored, *tombstone);
-    burying.freed_bytes += rest.size() + stored->value.size();
-  }
-  if (at->status().ok()) return std::nullopt;
-  // After too many deleted keys, the iterator names the last one that it has passed.
-  std::string passed;
-  burying.status =
-      at->status().IsIncomplete() ? at->GetProperty("rocksdb.iterator.internal-key", &passed) : at->status();
-  return burying.status.ok() ? passed : rest;
+  const auto bury = [&](std::string_view key, const StoredRecord& stored) {
+    if (const std::optional<Record> tombstone = stager_.removals.tombstone_for(key, stored)) {
+      stager_.bury(key, stored, *tombstone);
+      burying.freed_bytes += key.size() + stored.value.size();
+    }
+    burying.read_bytes += stored.value.size();
+    return ++burying.records < buried_records_max && burying.read_bytes < buried_bytes_max;
+  };
+  burying.walked = walk_slice(committer_, range, bury);
+  return burying.walked.value_or(range.first);
 }
 
 }  // namespace armazem::rocks

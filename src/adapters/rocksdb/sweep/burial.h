@@ -29,7 +29,7 @@ class Burial {
     std::size_t records = 0;
     std::size_t read_bytes = 0;
     std::uint64_t freed_bytes = 0;
-    rocksdb::Status status;
+    Result<std::optional<std::string>> walked;  // It is the outcome of the last walk.
   };
 
   [[nodiscard]] Result<void> bury_slice();
