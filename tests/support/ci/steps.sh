@@ -2,7 +2,7 @@
 # The steps of test.sh. The step FOLDER/NAME is the function step_FOLDER_NAME, and commands.sh has what they call.
 
 folders=(api store cluster applications random shipped lint support)
-steps_of_ci=(check build product web faults image package debian_13)
+steps_of_ci=(check build product web faults image package)
 steps_of_all=(
   api/http api/resp api/cli api/clients api/asan api/tsan
   store/contract store/crash store/archive store/compatibility
@@ -86,8 +86,6 @@ step_package() {
   fresh_system_tests "the package under systemd, and the tarball" "$artifacts::test_the_package_under_systemd[bookworm]" \
     "$artifacts::test_the_tarball_needs_neither_packages_nor_root[bookworm-on-trixie]"
 }
-# Only this step compiles with the headers of Debian 13.
-step_debian_13() { fresh_system_tests "./start.sh on Debian 13" "$artifacts::test_start_installs_builds_and_serves[trixie]"; }
 
 # api
 
@@ -294,6 +292,7 @@ step_shipped_optimised() {
 step_shipped_images() { docker_tests "one server in a container" "${one_container[@]}"; }
 step_shipped_compose() { docker_tests "the cluster of Compose" tests/shipped/docker "${one_container[@]/#/--ignore=}"; }
 step_shipped_packages() { fresh_system_tests "the package and the tarball" tests/shipped/packages -k "not test_start_installs"; }
+# Only this step compiles with the headers of Debian 13.
 step_shipped_first_start() { fresh_system_tests "./start.sh on Debian 12 and 13" tests/shipped/packages -k test_start_installs; }
 
 # lint and support
