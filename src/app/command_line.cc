@@ -286,6 +286,16 @@ Result<std::string> flag_text(const Setting& setting, const cli::ConfigValue& va
   return list.substr(1);
 }
 
+// Redis has some of our flags, too, so they are no sign that the arguments were meant for it.
+std::vector<std::string_view> without_our_flags(std::vector<std::string_view> arguments) {
+  const auto settings = all_settings();
+  const auto is_ours = [&](std::string_view word) {
+    return word.starts_with("--") && std::ranges::contains(settings, word.substr(2, word.find('=') - 2), &Setting::name);
+  };
+  if (!arguments.empty() && arguments.front() == "serve") std::erase_if(arguments, is_ours);
+  return arguments;
+}
+
 Result<Texts> read_file(const std::string& path) {
   if (path.empty()) return fail(ErrorCode::invalid_argument, "ARMAZEM_CONFIG: must not be empty");
   const Result<cli::ConfigValues> values = cli::read_config(path);
@@ -424,7 +434,7 @@ std::variant<Invocation, ExitRequest> parse_command_line(int argc, char** argv, 
     const CommandSpec program = describe_program(invocation, flags, script, manual);
     if (auto exit = cli::parse(program, version, argc, argv)) {
       if (exit->err.starts_with("Unexpected argument '--")) exit->err.append(changelog_hint).append(".\n");
-      std::string advice = resp::advice_for_redis_arguments({argv + 1, argv + argc});
+      std::string advice = resp::advice_for_redis_arguments(without_our_flags({argv + 1, argv + argc}));
       if (exit->code != 0 && !advice.empty()) exit->err = std::move(advice);
       return *std::move(exit);
     }
