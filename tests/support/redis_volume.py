@@ -44,6 +44,7 @@ class Volume:
         self.path.mkdir()
         self.dump = self.path / "dump.rdb"
         self.prefix: Sequence[str] = ()
+        self.may_lack_room = False  # A stop then fails if it cannot save Redis's files.
         self.address = ("127.0.0.1", 0)
         self._log = scratch / "server.log"
 
@@ -79,7 +80,8 @@ class Volume:
         with RespConnection(self.address) as redis:
             yield redis
         self.process.terminate()
-        assert self.process.wait(STOP_SECONDS) == 0, self.log()
+        code = self.process.wait(STOP_SECONDS)
+        assert code == 0 or (self.may_lack_room and "the store has all writes" in self.log()), self.log()
 
     def starting(
         self, *arguments: str, **variables: str

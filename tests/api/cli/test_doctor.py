@@ -91,14 +91,14 @@ def test_a_path_that_the_server_would_refuse(tmp_path: Path, name: str) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("lost", ["*.log", "*.sst"])
+@pytest.mark.parametrize("lost", ["*.wal", "*.sst"])
 def test_a_lost_file(data: Path, lost: str) -> None:
     for file in data.glob(lost):
         file.unlink()
     before = files_of(data)
     report = doctor("--data", data)
     assert wrong_here(report, data) == {"problem store database"}
-    assert "Restore the whole directory" in report.text("problem store database")
+    assert "restore the whole directory" in report.text("problem store database").lower()
     assert files_of(data) == before
 
 

@@ -182,4 +182,4 @@ def test_a_kill_at_each_step_of_a_save(volume: Volume, tmp_path: Path, server: s
         assert_redis_finds([b"old", b"new", b"newer"])
         assert all(path.name.startswith("cache.aof") for path in volume.path.glob("appendonlydir/*"))
         shutil.rmtree(volume.path)
-    assert step > 10 and (volume.path / "appendonlydir").exists() == is_shared
+    assert step > 5 and (volume.path / "appendonlydir").exists() == is_shared

@@ -43,7 +43,7 @@ def test_a_save_without_room_makes_no_write_fail(volume):
         return answers
 
     with small_disk(volume.path, 400 * 1024) as disk:
-        volume.prefix = disk.enter
+        volume.prefix, volume.may_lack_room = disk.enter, True
         with volume.ours("--dir", str(volume.path), "--appendonly", "yes") as redis, ThreadPoolExecutor() as pool:
             for number in range(1000):
                 assert redis("SET", number, os.urandom(100_000)) == "OK"

@@ -50,6 +50,7 @@ def test_a_volume_that_the_load_fills_takes_writes(
             send(redis, "SET a 1; SET b 1; SAVE")
         assert "problem store space" not in doctor("--data", volume.path / "armazem", prefix=disk.enter).wrong
         # A restart on the full volume gives away none of the reserve.
+        volume.may_lack_room = True
         for key in "ab":
             with volume.ours(*flags) as redis:
                 until(lambda: isinstance(redis("RPUSH", "jobs", os.urandom(500_000)), Error), 60, "a full volume", 0)

@@ -46,7 +46,7 @@ def test_a_touch_moves_the_event(server, client, key):
 def test_an_idle_server_frees_the_space(start_server, make_client, seeded, end):
     def mebibytes():
         total = 0
-        for path in server.data.iterdir():
+        for path in server.data.glob("*.sst"):  # The log keeps values for watches, within a bound of its own.
             with contextlib.suppress(FileNotFoundError):
                 total += path.stat().st_size
         return total >> 20
@@ -55,6 +55,8 @@ def test_an_idle_server_frees_the_space(start_server, make_client, seeded, end):
     client = make_client(server)
     for key in KEYS[:14]:
         assert client.put(key, seeded.randbytes(1 << 20)).status == 201
+    server.stop()
+    client = make_client(server.restart())
     assert mebibytes() >= 14
     results_of(send(client, map(end, KEYS[:14]), atomic=True))
     until(lambda: mebibytes() < 2, 60, "the space to be free")

@@ -136,7 +136,8 @@ def test_receipts_keep_a_store_full_for_only_a_minute(small, disk, connect_redis
 
     assert {add(number).status for number in range(200)} == {200}
     small.stop()
-    (disk.seen / "ballast").write_bytes(bytes(shutil.disk_usage(disk.seen).free - 46 * MiB))
+    logs = sum(log.stat().st_size for log in (disk.seen / "data").glob("*.wal"))  # A full store removes these first.
+    (disk.seen / "ballast").write_bytes(bytes(shutil.disk_usage(disk.seen).free + logs - 46 * MiB))
     client = make_client(small.start())
     until(lambda: "kept for only a minute" in small.log(), 30, "the store looks at its receipts")
     assert (add(0).status, connect_redis(small)("GET", "count")) == (200, b"200"), "a young receipt stays"
