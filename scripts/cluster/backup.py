@@ -22,7 +22,7 @@ from cluster.archive.tool import PastState
 from cluster.armazem import MIGRATE_SECONDS, binary
 from cluster.cluster import Cluster, StartFailed
 from cluster.component import base_environment
-from cluster.postgres import DATABASE, Postgres, PostgresTier
+from cluster.postgres import DATABASE, Postgres, PostgresTier, disown_twins
 from cluster.rabbitmq import RabbitMQ
 from cluster.redundancy import Risk
 from cluster.waiting import TimedOut, until
@@ -281,6 +281,7 @@ def fill_staging(server: dumps.Server, migration: Migration, file: Path, past: P
     try:
         if fault := (None if kept else load(server, file)) or fault_of_staging(server, migration):
             raise dumps.BadDump(file, fault)
+        disown_twins(server.sql)
         restoring.refuse_other_writes(server, past, STAGING)
     except RuntimeError:
         with contextlib.suppress(RuntimeError):  # The server may be the cause. The next restore drops it, too.

@@ -23,6 +23,7 @@ from cluster.password_change import (
     TWIN_SUFFIX,
     PasswordChange,
 )
+from cluster.postgres import disown_twins
 from cluster.settings import PASSWORD_BYTES
 from cluster.spare_standby import holds
 from cluster.waiting import until
@@ -108,10 +109,8 @@ def change_roles(system: System, present: PasswordChange, following: PasswordCha
     for name, node in nodes.items():
         await_on(node, has_roles, f"{name} to replay the new roles, which a backup delays")
         await_on(node, ends_sessions(f"usename = ANY ({array(unused)})"), f"the earlier sessions on {name} to end")
+    disown_twins(primary.sql)  # A migration may have run in the middle of the change.
     if following.step == FINISHED and unused:
-        # A migration or a restore may have run in the middle of the change.
-        for database in primary.sql("SELECT datname FROM pg_database WHERE datallowconn").splitlines():
-            primary.sql(f"REASSIGN OWNED BY {', '.join(unused)} TO armazem", database)
         primary.sql(f"DROP ROLE {', '.join(unused)}")
 
 

@@ -5,11 +5,12 @@ import signal
 import socket
 import struct
 import subprocess
+from collections.abc import Callable
 from pathlib import Path
 
 from cluster import data_versions, memory, redundancy, server_path, templates
 from cluster.component import Component, ComponentFailed, Tier, base_environment, program
-from cluster.password_change import Logins
+from cluster.password_change import TWIN_SUFFIX, Logins
 from cluster.ports import LOOPBACK
 from cluster.settings import write_private
 from cluster.waiting import until
@@ -32,6 +33,13 @@ def server_program(name):
 
 def roles(logins: Logins) -> str:
     return templates.text("postgres/roles.sql.in", USER=logins.account("armazem"), PASSWORD=logins.secret("postgres-armazem"))
+
+
+def disown_twins(sql: Callable[..., str]) -> None:
+    """A twin has the rights of its user, but the user has none on what the twin has created. `sql` is the primary's."""
+    if twins := sql(f"SELECT rolname FROM pg_roles WHERE rolname ~ '^(armazem|operator|replicator){TWIN_SUFFIX}$'").split():
+        for database in sql("SELECT datname FROM pg_database WHERE datallowconn").splitlines():
+            sql(f"REASSIGN OWNED BY {', '.join(twins)} TO armazem", database)
 
 
 class Postgres(Component):

@@ -8,6 +8,7 @@ from cluster.front import bracketed
 from cluster.ports import DEFAULT_BASE, Ports
 
 SERVERS = 3  # Machines with the numbers 1 to 3 have the servers; the others only an API and a worker.
+THREADS_MAX = {"serve": 8, "worker": 2}  # Each has a connection to the store.
 # An API and a worker open up to 20 of PostgreSQL's 200 connections.
 MACHINES_MAX = 9
 PORTS = Ports(DEFAULT_BASE)

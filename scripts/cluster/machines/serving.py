@@ -18,16 +18,17 @@ from cluster.haproxy import HAProxy
 from cluster.machines.brokers import Brokers
 from cluster.machines.bundles import KEYS, PASSWORD
 from cluster.machines.certificates import openssl
+from cluster.machines.hosts import THREADS_MAX
 from cluster.machines.reloading import POLL_SECONDS, ReloadedHAProxy
 from cluster.machines.settings import MachineSettings
 from cluster.machines.store import SETUP_SECONDS, Store
 from cluster.nginx import Nginx
 from cluster.ports import LOOPBACK
+from cluster.postgres import disown_twins
 from cluster.settings import write_private
 from cluster.waiting import TimedOut, until_well
 
 USER = "armazem"
-THREADS_MAX = {"serve": 8, "worker": 2}  # Each has a connection to the store.
 
 
 def tier_of(part: Component, name: str) -> Tier:
@@ -155,4 +156,5 @@ class MigrateOnce(Migrate):
             raise RuntimeError(f"armazem migrate: {late}") from None
         with self.sql.turn():
             super().run()
+            disown_twins(self.sql.require_primary().sql)  # Other machines may have left the twins already.
         write_private(self.done, state)
