@@ -8,12 +8,13 @@ import subprocess
 import sys
 
 from arguments import Parser, add_spelling, between, host_names, not_empty, or_none, path
-from cluster import checksums, cockroach, commands, copies, dumps, operator_settings, output, own_files, passwords, server_path
+from cluster import checksums, cockroach, commands, copies, dumps, operator_settings, output, own_files, passwords, server_path, sessions
 from cluster.archive import options as archive_options
 from cluster.archive import restoring, times
 from cluster.archive import state as archive_state
+from cluster.archive.tool import Tool
 from cluster.armazem import binary
-from cluster.cluster import SQL_STORES, Cluster, NeedsStop, StartFailed, require_ports
+from cluster.cluster import SQL_STORES, Cluster, StartFailed, require_ports
 from cluster.commands import say
 from cluster.native import Processes
 from cluster.patroni import Etcd
@@ -69,7 +70,7 @@ def parse(arguments):
     start.add_argument("--queue-when", choices=("always", "slow"),
                        help="when writes go through RabbitMQ: always (the default), or only while the SQL store is slow\n"
                             "or unavailable, which needs less CPU time")
-    start.add_argument("--only", type=not_empty, metavar="LIST", help="only these tiers or components, separated by commas")
+    start.add_argument("--only", type=not_empty, metavar="LIST", help="only these tiers or components, separated by commas, with the saved settings")
     start.add_argument("--check-options", action="store_true", help=argparse.SUPPRESS)  # for start.sh, before it builds
     operator_settings.add_options(start)
     times.add_option(start, "go back to this time of the archive, or with --backup only write its state to the file")
@@ -136,43 +137,70 @@ def start(options):
     if options.backup:
         commands.back_up(Processes(existing(options)), options.backup.absolute())
         return 0
-    cluster = Cluster.make(options.data, **choices, options=given)
+    before = Cluster.load(options.data)
+    try:
+        cluster = before if before and names and not idle else Cluster.make(options.data, **choices, options=given)
+        tool = check_start(cluster, before, names, options)
+    except (ValueError, OSError, RuntimeError):
+        if before and before.runs() and not (idle or options.restore or options.at or options.new_passwords):
+            if options.check_options:
+                return 0
+            repair(before, names)
+        raise
+    if options.check_options:
+        return 0
+    if cluster.settings.ports.base + SPAN > ephemeral_low():
+        print(f"warning: ports from {ephemeral_low()} on may be in use by outgoing connections; "
+              "choose a lower --port-base", file=sys.stderr)
+    with restoring.past_state(tool, at, cluster.patroni_primary()) if options.at else contextlib.nullcontext() as past:
+        if past:
+            dumps.check(Processes(cluster).reader(), past.file)
+        return bring_up(cluster, before, names, options, past)
+
+
+def check_start(cluster: Cluster, before: Cluster | None, names: list[str], options: argparse.Namespace) -> Tool | None:
+    """Raises the reason for a refusal, and changes nothing. Returns the archive's tool, if the start needs it."""
+    choices, parts = cluster.settings.choices, cluster.select(names)
     own_files.require_own_or_empty(Settings.file_of(options.data))
     cluster.settings.front.require_address()
-    wanted = {part.name for part in cluster.select(names)}
-    if cluster.settings.choices.sql == "cockroach":
+    if choices.sql == "cockroach":
         cockroach.binary()  # fails if it is missing, before anything is installed or built
-    before = Cluster.load(options.data)
     if before is None:  # later, the cluster's own processes may have the ports
-        require_ports(cluster.select(names))
+        require_ports(parts)
     elif before.settings.ports.base != cluster.settings.ports.base:
         require_no_peers(before)
+    kept = before if before and before.settings.choices.sql == choices.sql else None
+    if kept:
+        cluster.refuse_changes_that_need_a_stop()
+        if names and kept.settings.choices != choices and kept.runs():
+            raise ValueError("--only cannot give a running cluster new settings; leave it out.")
+    if choices.sql != "cockroach":
+        ask_running = kept.ask_primary if kept and kept.runs() else None
+        sessions.require_room(cluster.store_sessions(), kept.store_sessions() if kept else {}, ask_running)
     if options.restore:
         server = Processes(cluster).reader()
         if not options.check_options:  # PostgreSQL's programs may not be installed yet
             dumps.check(server, options.restore.absolute())
     tool = Processes(cluster).archive() if options.at or cluster.settings.archive().is_set else None
     if options.check_options:
-        return 0
-    if cluster.settings.choices.values and any(name.startswith(("api-", "worker-")) for name in wanted):
-        if complaint := operator_settings.complaint_of_program(binary(), cluster.settings.choices.values):
-            return fail(complaint)
-    if cluster.settings.ports.base + SPAN > ephemeral_low():
-        print(f"warning: ports from {ephemeral_low()} on may be in use by outgoing connections; "
-              "choose a lower --port-base", file=sys.stderr)
-    if before and before.settings.choices.sql == cluster.settings.choices.sql:
-        try:
-            cluster.refuse_changes_that_need_a_stop()
-        except NeedsStop:
-            if not (idle or options.restore or options.at):  # An edited file must not block a repair.
-                bring_up(before, before, names, options, None)
-            raise
+        return tool
+    earlier = before.settings.choices.values if before else {}
+    is_new = operator_settings.variables_of(choices.values) != operator_settings.variables_of(earlier)
+    if choices.values and (is_new or any(part.name.startswith(("api-", "worker-")) for part in parts)):
+        if complaint := operator_settings.complaint_of_program(binary(), choices.values):
+            raise ValueError(complaint)
     if tool:
-        restoring.check_before_start(tool, before.settings.choices.values if before else {}, bool(options.at))
-    with restoring.past_state(tool, at, cluster.patroni_primary()) if options.at else contextlib.nullcontext() as past:
-        if past:
-            dumps.check(Processes(cluster).reader(), past.file)
-        return bring_up(cluster, before, names, options, past)
+        restoring.check_before_start(tool, earlier, bool(options.at))
+    return tool
+
+
+def repair(saved: Cluster, names: list[str]) -> None:
+    """An edited file must not block a repair. This starts what is missing, and restarts nothing."""
+    try:
+        with Progress(progress_rows(saved, {part.name for part in saved.select(names)})) as progress:
+            saved.start(*names, notify=progress)
+    except StartFailed as failed:
+        explain(failed, saved.settings.data)
 
 
 def require_no_peers(before: Cluster) -> None:

@@ -12,6 +12,7 @@ from cluster.ports import LOOPBACK
 from cluster.settings import ROOT, write_private
 
 MIGRATE_SECONDS = 120
+TIER_THREADS_MAX = 48  # Each has a session with the store, and the defaults must fit its limit.
 
 
 def binary():
@@ -104,7 +105,7 @@ class Process(Component):
         requests each time they wake up."""
         choices = self.settings.choices
         count = {"serve": choices.apis, "worker": choices.workers}[self.verb]
-        return max(1, len(os.sched_getaffinity(0)) // 2 // count)
+        return max(1, min(TIER_THREADS_MAX, len(os.sched_getaffinity(0)) // 2) // count)
 
     def command(self):
         return [binary(), self.verb, "--config", str(self.home / "armazem.toml")]

@@ -1,11 +1,12 @@
 """The whole cluster as one object: its components, and start, stop, kill, pause and resume by name."""
 import contextlib
 import fcntl
+import os
 import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster import log_rotation, own_files, page_risks, redundancy_checks, server_path, spare_standby
+from cluster import log_rotation, own_files, page_risks, redundancy_checks, server_path, sessions, spare_standby
 from cluster.archive import options as archive_options
 from cluster.archive import state as archive_state
 from cluster.armazem import ArmazemTier, Migrate, Process, binary
@@ -37,10 +38,6 @@ class StartFailed(Exception):
     def __init__(self, failures):
         super().__init__("; ".join(str(failure) for failure in failures))
         self.failures = failures
-
-
-class NeedsStop(ValueError):
-    """A running cluster cannot take this change, so none of it was made."""
 
 
 class Cluster:
@@ -92,6 +89,18 @@ class Cluster:
 
     def surplus(self):
         return [part for tier in self.tiers.values() for part in tier.surplus()]
+
+    def runs(self) -> bool:
+        return any(part.running() for part in self.components.values())
+
+    def store_sessions(self) -> sessions.Sessions:
+        threads = {part.name: part.threads() for part in self.select(["api", "worker"])}
+        return sessions.of_processes(self.settings.choices.values, threads, len(os.sched_getaffinity(0)), has_stand_in=True)
+
+    def ask_primary(self, sql: str) -> str:
+        if primary := self.tiers["sql"].primary():
+            return primary.sql(sql)
+        raise RuntimeError("PostgreSQL has no primary.")
 
     def store_url(self):
         return self.tiers["sql"].url()
@@ -205,7 +214,7 @@ class Cluster:
     def _rotate_logs(self):
         """That daemon runs for as long as a component does."""
         rotation = self.rotation
-        if not any(part.running() for part in self.components.values()):
+        if not self.runs():
             rotation.stop()
         elif not rotation.running():
             arguments = rotation.log.parent, log_rotation.LOG_BYTES_MAX, rotation.pid_file
@@ -214,8 +223,8 @@ class Cluster:
     def refuse_changes_that_need_a_stop(self):
         before = Settings.load(self.settings.data)
         options = before and changed(before.fixed_while_running(), self.settings.fixed_while_running())
-        if options and any(part.running() for part in Cluster(before).components.values()):
-            raise NeedsStop(f"{options[0]} cannot change while the cluster runs; stop it first: {before.stop_command()}")
+        if options and Cluster(before).runs():
+            raise ValueError(f"{options[0]} cannot change while the cluster runs; stop it first: {before.stop_command()}")
 
     def stop(self, *names, notify=lambda name, state, detail="": None, say=print):
         """Stops each component with a signal, and kills it after a deadline. Clients stop before their servers."""

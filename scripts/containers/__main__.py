@@ -1,14 +1,17 @@
 """The command line behind start.sh --docker and stop.sh --docker."""
+from __future__ import annotations
+
 import argparse
 import contextlib
 import shlex
 import socket
 import subprocess
 import sys
+from collections.abc import Iterator
 from pathlib import Path
 
 from arguments import Parser, add_spelling, between, host_names, one_server_as, or_none, path
-from cluster import commands, copies, dumps, operator_settings, output, own_files, passwords
+from cluster import commands, copies, dumps, operator_settings, output, own_files, passwords, sessions
 from cluster.archive import options as archive_options
 from cluster.archive import restoring, times
 from cluster.archive import state as archive_state
@@ -103,13 +106,31 @@ def check_ports(deployment, containers):
                 raise compose.Unusable(f"port {number} cannot be used ({error.strerror}); choose another one with {option} N.") from None
 
 
-def check_changes(before, deployment, containers, repairs):
-    """With `repairs`, the change comes from an edited file, which must not keep a dead container from its start."""
-    if not before or before.choices.store != deployment.choices.store or not renewal.is_running(containers):
-        return
-    if options := changed(before.fixed_while_running(), deployment.fixed_while_running()):
-        if repairs:
-            start_all(before, compose.Compose(before.variables()))
+@contextlib.contextmanager
+def repairing_at_refusal(before: Deployment | None, options: argparse.Namespace) -> Iterator[None]:
+    """The block checks the operator's files. An edited one must not keep a dead container from its start."""
+    try:
+        yield
+    except (ValueError, compose.Unusable):
+        if before and not before.is_new() and set(given_names(options)) <= {"image"} and not options.at:
+            composer = compose.Compose(before.variables())
+            if renewal.is_running(composer.containers()):
+                start_all(before, composer)
+        raise
+
+
+def sessions_of(deployment: Deployment) -> sessions.Sessions:
+    counts = {"api": deployment.choices.apis, "worker": deployment.choices.workers}
+    threads = {f"{kind}-{at}": render.THREADS for kind, count in counts.items() for at in range(count)}
+    return sessions.of_processes(deployment.choices.values, threads, render.THREADS, has_stand_in=True)
+
+
+def check_changes(before, deployment, containers):
+    is_kept = before and before.choices.store == deployment.choices.store
+    runs = is_kept and renewal.is_running(containers)
+    if deployment.choices.store != "cockroach":
+        sessions.require_room(sessions_of(deployment), sessions_of(before) if is_kept else {}, store.Store(before).sql if runs else None)
+    if runs and (options := changed(before.fixed_while_running(), deployment.fixed_while_running())):
         raise compose.Unusable(f"to change {options[0]}, stop the system first; the data stays: "
                                f"./stop.sh --docker --data {shlex.quote(str(deployment.data))}")
 
@@ -211,10 +232,11 @@ def start(options):
     cpus, memory_bytes = compose.engine()
     before = Deployment.load(options.data)
     operator_settings.refuse_variables("use an option of ./start.sh --docker, or its --config FILE", before and before.variables())
-    deployment = Deployment.make(options.data, operator_settings.given_options(options), store=options.store, apis=options.apis, workers=options.workers, port=options.port, hosts=options.hosts,
-                                 rabbitmq_console=options.rabbitmq_console, cockroach_console=options.cockroach_console, redis_port=options.redis_port,
-                                 images=options.images and str(Path(options.images).absolute()))
-    deployment.front.require_address()
+    with repairing_at_refusal(before, options):
+        deployment = Deployment.make(options.data, operator_settings.given_options(options), store=options.store, apis=options.apis, workers=options.workers, port=options.port, hosts=options.hosts,
+                                     rabbitmq_console=options.rabbitmq_console, cockroach_console=options.cockroach_console, redis_port=options.redis_port,
+                                     images=options.images and str(Path(options.images).absolute()))
+        deployment.front.require_address()
     if options.new_passwords:
         if deployment.is_new():
             raise compose.Unusable(f"nothing was ever started in {options.data}; leave out --new-passwords.")
@@ -229,8 +251,9 @@ def start(options):
         deployment.choices.net = free_net()
     composer = compose.Compose(deployment.variables())
     containers = composer.containers()
-    check_ports(deployment, containers)
-    check_changes(before, deployment, containers, repairs=set(given_names(options)) <= {"image"} and not options.at)
+    with repairing_at_refusal(before, options):
+        check_ports(deployment, containers)
+        check_changes(before, deployment, containers)
     check_brokers(deployment, containers)
     if deployment.is_new():
         print_conditions(deployment.choices.store)
@@ -262,7 +285,8 @@ def start_checked(deployment, before, composer, options, past):
         if dump:
             dumps.check(store.Store(deployment), dump)
         images.build_server_image(deployment, options.image)
-        renewal.check_settings(deployment)
+        with repairing_at_refusal(before, options):
+            renewal.check_settings(deployment)
         deployment.save()
         outdated.note(deployment, composer.containers())
         renewal.remove_ended(composer)

@@ -12,13 +12,14 @@ The operator's folder keeps what must stay the same when bundles are made again:
 
 from __future__ import annotations
 
+import contextlib
 import json
 import subprocess
 import time
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
-from cluster import operator_settings, settings_file
+from cluster import operator_settings, sessions, settings_file
 from cluster.archive import options as archive
 from cluster.armazem import binary
 from cluster.component import base_environment
@@ -27,7 +28,7 @@ from cluster.guard.archive.repository import SETTINGS_FILE
 from cluster.machines import client_proxy
 from cluster.machines import plan as plans
 from cluster.machines.certificates import Authority
-from cluster.machines.hosts import FLOATING_ADDRESS, Host
+from cluster.machines.hosts import FLOATING_ADDRESS, THREADS_MAX, Host
 from cluster.password_change import OF_PROCESSES, OF_SERVERS
 from cluster.settings import DataDirectory, write_private
 from first_start.check import PREFIX
@@ -109,9 +110,20 @@ def earlier_numbers(out: Path) -> dict[str, int]:
         return {}
 
 
+def sessions_of(cluster: plans.Plan | Bundle) -> sessions.Sessions:
+    """The cores of the machines are unknown here, so each process counts with its most threads."""
+    threads = {f"{verb}-{host.number}": most for host in cluster.hosts for verb, most in THREADS_MAX.items()}
+    return sessions.of_processes(cluster.values, threads, THREADS_MAX["serve"], has_stand_in=False)
+
+
 def make(file: Path, out: Path, new_passwords: bool = False) -> list[tuple[Host, Path]]:
     before = earlier_numbers(out)
     plan = plans.read(file, before)
+    saved: sessions.Sessions = {}
+    for name in before:
+        with contextlib.suppress(ValueError):  # The operator may have moved it to its machine.
+            saved = sessions_of(Bundle.read(out / f"{name}.bundle"))
+    sessions.require_room(sessions_of(plan), saved)
     out.mkdir(mode=0o700, parents=True, exist_ok=True)
     write_private(out / "numbers.json", json.dumps({host.name: host.number for host in plan.hosts}))
     folder = DataDirectory(out)
