@@ -56,6 +56,7 @@ WITHOUT_EFFECT = {
             "only the embedded store has it",
         ),
         ("archive-every restore-if-empty", "only the embedded store has it"),
+        ("maxmemory maxmemory-policy evict-existing sync", "only the embedded store has it"),
         ("header-timeout body-timeout idle-timeout send-timeout", "NGINX has the connections of the clients"),
         ("trusted-proxies", "NGINX has the connections of the clients"),
         ("redis-socket", "HAProxy has the connections of the clients; use redis-port"),
