@@ -79,19 +79,27 @@ class Front:
             raise ValueError("redis-allow-flush would have no effect without redis-port.")
         if self.tls != ("tls-key" in self.values):
             raise ValueError("tls-certificate and tls-key need each other; give both or none.")
-        if self.tls:
-            files = self.values["tls-certificate"], self.values["tls-key"]
-            try:
-                ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).load_cert_chain(*files, password="")
-            except OSError:
-                raise ValueError(
-                    f"{files[0]} and {files[1]} are not a certificate and its key, as PEM and without a passphrase."
-                ) from None
+        if self.tls and (problem := self.problem_of_certificate()):
+            raise ValueError(f"{problem}.")
+
+    def problem_of_certificate(self) -> str | None:
+        files = self.values["tls-certificate"], self.values["tls-key"]
+        try:
+            ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).load_cert_chain(*files, password="")
+        except OSError:
+            return f"{files[0]} and {files[1]} are not a certificate and its key, as PEM and without a passphrase"
+        return None
+
+    def files_of_proxy(self, pem: Path) -> dict[Path, str]:
+        """A refused certificate does not replace the proxy's copy, with which a repair can still start it."""
+        return {pem: self.pem()} if self.tls and not self.problem_of_certificate() else {}
 
     def risks(self, remedy: str) -> list[Risk]:
         """The proxies hold the certificate, so no API has a metric for its end."""
         if not self.tls:
             return []
+        if problem := self.problem_of_certificate():
+            return [Risk("degraded", "certificate", problem, f"Correct the files. {remedy}")]
         command = ["openssl", "x509", "-noout", "-enddate"]
         said = subprocess.run(command, input=self.pem(), capture_output=True, text=True, timeout=60, check=False)
         end = said.stdout.strip().removeprefix("notAfter=")

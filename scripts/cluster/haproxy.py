@@ -50,7 +50,7 @@ class HAProxy(Component):
         front, pem = self.settings.front, self.home / "front.pem"
         more = templates.text("haproxy/redis-protocol.cfg.in", LISTEN=bracketed(front.listen), PORT=self.redis_port,
                               **front.haproxy_values(pem), SERVERS="\n".join(self.api_servers()))
-        return {self.home / "haproxy.cfg": base + more} | ({pem: front.pem()} if front.tls else {})
+        return {self.home / "haproxy.cfg": base + more} | front.files_of_proxy(pem)
 
     def broker_server(self, number):
         return f"  server rabbitmq-{number} {LOOPBACK}:{self.settings.ports.of('rabbitmq', number)} check"

@@ -82,7 +82,7 @@ class Nginx(Component):
             METRICS_ALLOWED="      allow all;" if front.has_keys else "      allow 127.0.0.1;\n      allow ::1;",
         )
         files = {self.home / "nginx.conf": main, self.home / "problems.conf": templates.text("nginx/problems.conf.in")}
-        return files | ({pem: front.pem()} if front.tls else {})
+        return files | front.files_of_proxy(pem)
 
     def _address(self, port):
         """The API's Unix socket, which needs less CPU time, if the API has one."""

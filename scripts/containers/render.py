@@ -151,8 +151,8 @@ def _keys(deployment):
 
 def _pem(deployment, service):
     """The path of certificate and key in the container."""
-    if deployment.front.tls:
-        write_private(_config(deployment, service) / PEM, deployment.front.pem())
+    for path, text in deployment.front.files_of_proxy(_config(deployment, service) / PEM).items():
+        write_private(path, text)
     return f"/etc/armazem/{PEM}"
 
 

@@ -11,12 +11,14 @@ from cluster import Cluster
 from cluster import __main__ as native
 from cluster.component import Component
 from cluster.machines import bundles
+from cluster.ports import pick_base
 from cluster.postgres import Postgres
 from cluster.sessions import MAX_CONNECTIONS
 from containers import __main__ as containers
 from containers import compose
 from containers.layout import Deployment
 from support import api_keys
+from support.certificate import Certificate
 from support.server import ROOT
 
 BAD_FILES = ['cors-origins = "::x"', "no-such-setting = 1", "store-connections = 64", 'listen = "127.0.0.2"']
@@ -189,3 +191,19 @@ def test_machines_keep_the_pools_of_their_earlier_bundles(tmp_path):
     assert len(machines(tmp_path, 3, "store-connections = 40")) == 3
     with pytest.raises(ValueError, match="sessions"):
         machines(tmp_path, 3, "store-connections = 41")
+
+
+@pytest.mark.parametrize("proxy", ["nginx", "haproxy"])
+def test_half_a_renewal_leaves_a_proxy_its_certificate(tmp_path, proxy):
+    certificate = Certificate(tmp_path).make()
+    options = {"tls-certificate": str(certificate.file), "tls-key": str(certificate.key_file)}
+    cluster = Cluster.make(tmp_path / "data", free_ports=True, sql="single", redis_port=pick_base(), options=options)
+    cluster.settings.save()
+    part = cluster.components[proxy]
+    part.home.mkdir()
+    part.prepare()
+    good = (part.home / "front.pem").read_text()
+    Certificate(tmp_path, "new").make().file.replace(certificate.file)
+    part.prepare()
+    assert (part.home / "front.pem").read_text() == good
+    assert "not a certificate and its key" in str(cluster.settings.front.risks("Start again."))
