@@ -53,6 +53,8 @@ def record_job(processes: Processes, command: list[str], port: int) -> RecordedJ
     server = processes.start("first", command, env=clean_environment())
     server.wait_ready(lambda: answers_ping(port), 60)
     job = RecordedJob(processes, port)
+    with RespConnection(("127.0.0.1", port)) as redis:
+        redis.pipeline([("SCRIPT", "LOAD", source) for source in job.sources])  # Only these outlast a restart.
     processes.stop(server)
     return job
 

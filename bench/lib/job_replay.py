@@ -30,7 +30,8 @@ class RecordedJob:
     def __init__(self, processes: Processes, port: int) -> None:
         command = [*job_libraries.command_of(processes, "BullMQ"), "record", RECORDED_ID]
         said = processes.run("record", command, SECONDS_MAX, job_libraries.environment_of(port, "replay"))
-        scripts = [map(base64.b64decode, one) for one in last_json_object(said, "recorded ")["scripts"]]
+        scripts = [list(map(base64.b64decode, one)) for one in last_json_object(said, "recorded ")["scripts"]]
+        self.sources = [source for source, *_ in scripts]
         self._add, self._take, self._finish = (
             encode(b"EVALSHA", hashlib.sha1(source).hexdigest().encode(), *rest) for source, *rest in scripts
         )
