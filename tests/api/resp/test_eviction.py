@@ -242,10 +242,12 @@ def test_the_counts_follow_every_kind_of_write(
         found = info(redis, "memory", "keyspace")
         return found["used_memory"], *(found.get(f"db{number}", "").partition(",avg")[0] for number in range(3))
 
-    # The sweep goes in the order of time, so it has then released all that expired before.
+    # The sweep goes in the order of time. Its first turn only moves the entry of a key whose expiry was put off,
+    # so after the second one it has released all that expired before.
     with contextlib.closing(EventStream(server.address, "prefix=last")) as stream:
-        assert reader.pipeline([("SELECT", 0), ("SET", "last", 1, "PX", 50)]) == ["OK", "OK"]
-        assert [stream.next().kind for _ in range(2)] == ["put", "expire"]
+        for _ in range(2):
+            assert reader.pipeline([("SELECT", 0), ("SET", "last", 1, "PX", 50)]) == ["OK", "OK"]
+            assert [stream.next().kind for _ in range(2)] == ["put", "expire"]
     assert reader("DEL", "last") == 0
     followed = figures(reader)
     server.stop()
